@@ -1,8 +1,16 @@
-"""Builds the contact messages that start and end a block, public or private, or end a follow.
+"""Builds the contact messages that start or end a block, or end a follow. Callers publish them.
 
-The latest contact message about a person counts, here and in ssb-friends, and one without
-``following: true`` unfollows. So ending a private block repeats the follow that preceded it, and
-ending that follow repeats the block.
+A *contact* message states the relation of its author to one person. A *public* block is seen by
+other peers, which then keep the author's messages from that person. A *private* one is encrypted
+for the owner of this peer alone (``recps``), so other peers still see the last public contact.
+Either kind stops this peer from fetching the person's feed.
+
+The latest contact about a person counts, here and in the JavaScript library ssb-friends. One
+without ``following: true`` unfollows. So ending a private block repeats the follow that preceded
+it, and ending that follow repeats the block.
+
+A *host* is somebody whose computer runs the peers of *hosted* members. A public block can cut those
+members off too, and ``cut_off_by_block`` lets a page warn of that.
 """
 
 import asyncio
@@ -34,7 +42,9 @@ class ContactMessage(msgspec.Struct, frozen=True):
     source: FeedId
     target: FeedId
     sequence: int
+    """The message's position in the feed of ``source``."""
     value: int
+    """``FOLLOWS``, ``BLOCKS``, or -2 for neither."""
     reason: str
     is_private: bool
 
@@ -48,8 +58,12 @@ def public_contacts(
         " AND target IN (SELECT value FROM json_each(?))",
         (as_marks(sources), as_list(targets)),
     )
-    found = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
-    return [one for each in found for one in _parse_contact(each, decode_row(each).content, False)]
+    messages = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
+    return [
+        contact
+        for stored in messages
+        for contact in _parse_contact(stored, decode_row(stored).content, is_private=False)
+    ]
 
 
 def own_contacts(peer: Peer, targets: Collection[FeedId]) -> list[ContactMessage]:
@@ -57,63 +71,75 @@ def own_contacts(peer: Peer, targets: Collection[FeedId]) -> list[ContactMessage
     rows = peer.private.views.read(
         "SELECT received_no FROM private_contacts WHERE feed = ?", (feed_mark(peer.id),)
     )
-    found = public_contacts(peer, [peer.id], targets)
+    contacts = public_contacts(peer, [peer.id], targets)
     for stored in peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)]):
         opened = peer.private.get(stored.key)
+        # A contact that was sent to other people or to a group is no private relation.
         if opened is not None and opened.recps == (peer.id,) and opened.group is None:
-            found += [
-                each
-                for each in _parse_contact(stored, opened.content, True)
-                if each.target in targets
+            contacts += [
+                contact
+                for contact in _parse_contact(stored, opened.content, is_private=True)
+                if contact.target in targets
             ]
-    return sorted(found, key=lambda each: each.sequence)
+    return sorted(contacts, key=lambda contact: contact.sequence)
 
 
 async def block_contents(
     peer: Peer, feed: FeedId, reason: str, *, is_private: bool
 ) -> list[Content]:
-    """Return the contents to publish for a block; an empty list if that block is in force."""
-    contacts = await _history(peer, feed)
+    """Return the contents to publish for a block; an empty list if that block is in force.
+
+    An empty ``reason`` keeps that of a block in force, and a different one repeats the block.
+    """
+    contacts = await _contacts_about(peer, feed)
     is_same = contacts and (contacts[-1].value, contacts[-1].is_private) == (BLOCKS, is_private)
     if is_same and reason in {"", contacts[-1].reason}:
         return []
     content = _encode_block(feed, reason)
-    return [*_public_end(contacts), {**content, "recps": [peer.id]}] if is_private else [content]
+    if not is_private:
+        return [content]
+    # Other peers cannot read the private block, and would go on acting on an earlier public one.
+    return [*_ending_public_block(contacts), {**content, "recps": [peer.id]}]
 
 
 async def unblock_contents(peer: Peer, feed: FeedId) -> list[Content]:
-    """Return the contents to publish to end a block; an empty list if there is none."""
+    """Return the contents to publish to end a block; an empty list if there is none.
+
+    A public block ends in public. A private one ends in private, and restores an earlier follow.
+    """
     if peer.relation(feed) != BLOCKS:
         return []
-    contacts = await _history(peer, feed)
+    contacts = await _contacts_about(peer, feed)
     content = encode_follow(feed) if _has_follow(contacts) else encode_unfollow(feed)
-    return _public_end(contacts) or [{**content, "recps": [peer.id]}]
+    return _ending_public_block(contacts) or [{**content, "recps": [peer.id]}]
 
 
 async def unfollow_contents(peer: Peer, feed: FeedId) -> list[Content]:
-    """Return the contents that end a follow or, if there is none, a block; perhaps an empty list.
+    """Return the contents that end a follow or, if there is none, a block; empty if neither exists.
 
     What others can see ends in public, and anything else in private.
     """
-    contacts = await _history(peer, feed)
-    public = next((each.value for each in contacts if not each.is_private), None)
+    contacts = await _contacts_about(peer, feed)
+    public_relation = next((contact.value for contact in contacts if not contact.is_private), None)
     relation = peer.relation(feed)
-    end = encode_unfollow(feed)
-    if not {public, relation} & {FOLLOWS, BLOCKS}:
+    unfollow = encode_unfollow(feed)
+    if not {public_relation, relation} & {FOLLOWS, BLOCKS}:
         return []
     # While the views are being built, a follow can be missing from them.
-    is_public = public in {FOLLOWS, BLOCKS} or (relation == FOLLOWS and not contacts)
-    contents: list[Content] = [end if is_public else {**end, "recps": [peer.id]}]
-    if relation == BLOCKS and (public == FOLLOWS or _has_follow(contacts)):
+    is_public = public_relation in {FOLLOWS, BLOCKS} or (relation == FOLLOWS and not contacts)
+    contents: list[Content] = [unfollow if is_public else {**unfollow, "recps": [peer.id]}]
+    # The follow is covered by a private block, which the unfollow would end too.
+    if relation == BLOCKS and (public_relation == FOLLOWS or _has_follow(contacts)):
         contents.append({**_encode_block(feed, contacts[-1].reason), "recps": [peer.id]})
     return contents
 
 
 def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
-    """Return whom else a public block cuts off. Thread-safe.
+    """Return who else would be cut off if the owner blocked ``feed`` in public. Thread-safe.
 
-    These are the people whom the owner hosts and who need the blocked person, and the fellow
-    members whom the blocked person hosts. A block of the owner's host cuts off no fellow.
+    These are the people whom the owner hosts and who exchange messages with ``feed``, and the
+    members of the owner's circles whom ``feed`` hosts. A block of the owner's own host cuts off no
+    such member, since their peers make an exception for it.
     """
     if feed == peer.host:
         return []
@@ -122,42 +148,60 @@ def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
 
 
 def withheld_from(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
-    """Return who gets none of the owner's messages, because of a public block. Thread-safe."""
+    """Return those of ``feeds`` who get no messages of the owner, who blocks them in public.
+
+    Thread-safe.
+    """
     blocked = [feed for feed in feeds if peer.replication.blocks_publicly(peer.id, feed)]
     return except_hosting(peer, peer.id, [feed for feed in blocked if feed != peer.host])
 
 
 def except_hosting(peer: Peer, person: FeedId, others: list[FeedId]) -> list[FeedId]:
-    """Leave out a person's host and hosted members, since no block separates these."""
+    """Return ``others`` without the host of ``person``, and the members whom ``person`` hosts.
+
+    A host and its members share a computer, so no block separates them.
+    """
     hosts = peer.hosts() if others else {}
-    return [each for each in others if hosts.get(each) != person and hosts.get(person) != each]
+    return [other for other in others if hosts.get(other) != person and hosts.get(person) != other]
 
 
 def _has_follow(contacts: Sequence[ContactMessage]) -> bool:
     """Return whether a follow is in force, or is only covered by a private block."""
-    others = [each for each in contacts if not (each.is_private and each.value == BLOCKS)]
-    return bool(others) and others[-1].value == FOLLOWS
+    without_private_blocks = [
+        contact for contact in contacts if not (contact.is_private and contact.value == BLOCKS)
+    ]
+    return bool(without_private_blocks) and without_private_blocks[-1].value == FOLLOWS
 
 
 def _encode_block(feed: FeedId, reason: str) -> Content:
     return encode_block(feed) | ({"reason": reason} if reason else {})
 
 
-async def _history(peer: Peer, feed: FeedId) -> list[ContactMessage]:
+async def _contacts_about(peer: Peer, feed: FeedId) -> list[ContactMessage]:
+    """Return ``own_contacts`` about one person, after waiting for the newest to be indexed."""
     await peer.folded("contacts")
     await peer.private.folded(PrivateView.name)
     return await asyncio.to_thread(own_contacts, peer, {feed})
 
 
-def _public_end(contacts: Collection[ContactMessage]) -> list[Content]:
-    blocks = (each for each in contacts if each.value == BLOCKS and not each.is_private)
-    return [encode_unfollow(each.target) for each in blocks]
+def _ending_public_block(contacts: Collection[ContactMessage]) -> list[Content]:
+    """Return the public unfollow that ends a public block among the contacts; else nothing."""
+    blocks = (contact for contact in contacts if contact.value == BLOCKS and not contact.is_private)
+    return [encode_unfollow(contact.target) for contact in blocks]
 
 
 def _parse_contact(
-    stored: Stored, content: JsonValue, is_private: bool
+    stored: Stored, content: JsonValue, *, is_private: bool
 ) -> Iterator[ContactMessage]:
-    if isinstance(content, dict) and (one := contact_of(stored.author, stored.sequence, content)):
+    """Yield the contact that a message states, or nothing if its content is no contact."""
+    if isinstance(content, dict) and (
+        contact := contact_of(stored.author, stored.sequence, content)
+    ):
         yield ContactMessage(
-            one.source, one.target, one.sequence, one.value, reason_in(content), is_private
+            contact.source,
+            contact.target,
+            contact.sequence,
+            contact.value,
+            reason_in(content),
+            is_private,
         )

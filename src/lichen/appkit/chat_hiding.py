@@ -1,7 +1,9 @@
-"""The messages of a group that its steward has hidden. Thread-safe.
+"""Which messages of a private group its steward has hidden. Everything here is thread-safe.
 
-Every member can found a circle in a group, and is its steward. So only the minutes of the
-creator's first circle count, or those of its continuation.
+A *circle* in a group has a *steward*, who records hidden messages in the circle's *minutes*. Every
+member can found a circle in a group, and is then its steward. So only the first circle of the
+group's creator counts, or the *continuation* that carries it on for the owner of this peer. A
+continuation is *undone* if the deputy who started it is later removed for good.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,20 +15,22 @@ from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 
 MINUTES_VIEW = CIRCLES.private.name
-"""The private view on which the results depend."""
+"""The name of the private view that has the minutes. Callers wait for it, or watch it."""
 HIDEABLE = ("post", "market/offer")
-"""The types that can be hidden. Questions and votes cannot."""
+"""The types of message that a steward can hide. Questions and votes cannot be hidden."""
 
 
 def circles_in_force(peer: Peer, group: str) -> list[Circle]:
     """Return the circles of a group, except continuations that were undone."""
-    return [each for each in peer.circles.in_group(group) if not peer.circles.reverted_to(each)]
+    return [
+        circle for circle in peer.circles.in_group(group) if not peer.circles.reverted_to(circle)
+    ]
 
 
 def first_by(circles: Iterable[Circle], founder: FeedId) -> Circle | None:
-    """Return the first circle that somebody has founded."""
-    founded = (each for each in circles if each.founder == founder)
-    return min(founded, key=lambda each: each.minutes[0].statement.sequence, default=None)
+    """Return the first of ``circles`` that a person has founded; None if they founded none."""
+    founded = (circle for circle in circles if circle.founder == founder)
+    return min(founded, key=lambda circle: circle.minutes[0].statement.sequence, default=None)
 
 
 def moderating_circle(peer: Peer, group: str) -> Circle | None:
@@ -37,7 +41,11 @@ def moderating_circle(peer: Peer, group: str) -> Circle | None:
 
 
 def hidden_in(peer: Peer, group: str | None) -> Mapping[MsgId, FeedId]:
-    """Return the ids that a group's minutes hide, each with the steward who did it."""
+    """Map the ids that a group's minutes hide to the steward who hid each; empty for None.
+
+    The ids are unchecked: one may name a message of another group, or of a type that is not
+    hideable.
+    """
     if not (group and any(circle.hidden for circle in peer.circles.in_group(group))):
         return {}
     circle = moderating_circle(peer, group)
@@ -45,14 +53,15 @@ def hidden_in(peer: Peer, group: str | None) -> Mapping[MsgId, FeedId]:
 
 
 def hidden_numbers(peer: Peer, groups: Iterable[str]) -> list[int]:
-    """Return the ``received_no`` of the hidden messages of some groups."""
-    found: list[int] = []
+    """Return the positions in the log (``received_no``) of some groups' hidden messages."""
+    hidden_nos: list[int] = []
     for group in groups:
         if keys := hidden_in(peer, group):
-            numbers = [each.received_no for each in peer.log.with_keys({*keys}).values()]
-            found += [
-                each.stored.received_no
-                for each in peer.private.at_numbers(numbers)
-                if each.group == group and each.content.get("type") in HIDEABLE
+            numbers = [stored.received_no for stored in peer.log.with_keys({*keys}).values()]
+            # The minutes can list any id, but a steward has a say only about this group.
+            hidden_nos += [
+                opened.stored.received_no
+                for opened in peer.private.at_numbers(numbers)
+                if opened.group == group and opened.content.get("type") in HIDEABLE
             ]
-    return found
+    return hidden_nos

@@ -12,11 +12,16 @@ from lichen.text.names import unlink_names
 async def as_typed(
     peer: Peer, text: str, writers: Collection[FeedId] = (), *, is_private: bool = False
 ) -> str:
-    """Return a text with ``@Name`` for its mentions, if saving that links the same people."""
+    """Return a published text with ``@Name`` in place of its links to people, for editing.
+
+    The text is returned unchanged unless saving it would give exactly the same links again.
+    ``writers`` are the people of its thread or chat, whom a name can mean besides the owner's
+    contacts.
+    """
     typed = unlink_names(text)
     if typed == text:
         return text
-    again = await asyncio.to_thread(
+    relinked = await asyncio.to_thread(
         resolve, peer, peer.id, typed, None, writers, is_private=is_private
     )
-    return typed if again.text == text else text
+    return typed if relinked.text == text else text

@@ -1,7 +1,12 @@
-"""Whom a forked feed keeps apart from the owner, and what ends that. Thread-safe.
+"""Whom a forked feed keeps apart from the owner, and the advice that ends that. Thread-safe.
 
-A peer keeps the branch that it got first, and accepts no more once it has seen both. It can take
+A *feed* is one person's chain of signed messages. It *forks* if its author signs two different
+messages at one position, as can happen after a restore from a backup. It then has two *branches*. A
+peer keeps the branch that it got first, and accepts no more once it has seen both. It can take
 another branch only after deleting the feed. Otherwise the author needs a new identity.
+
+The *owner* is the person whose peer this is. Chats, the notices of circles and the health report
+all use this module, so that they name the same people and give the same advice.
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -20,7 +25,7 @@ REACH_AGAIN = N_(
     "Tell them in another way. On a computer of their own, they can block and remove you in "
     "private, unblock you and restart Lichen. Otherwise you have to move to a new identity."
 )
-"""The remedy for the author of the feed. Lichen 0.4.0 needs the restart."""
+"""The advice for the author of a forked feed. A reader with Lichen 0.4.0 needs the restart."""
 _FETCH_AGAIN = N_(
     "Ask them in another way whether they still write with this identity. If so, block and remove "
     "them in private, and then unblock them. That fetches their messages again, except those of "
@@ -33,13 +38,17 @@ class Apart(NamedTuple):
     """The people whom a fork keeps apart from the owner."""
 
     forked: list[FeedId]
-    """Their new messages no longer arrive."""
+    """Whose feed has forked, so that their new messages no longer arrive here."""
     unreached: list[FeedId]
-    """They no longer get the owner's."""
+    """Who has another branch of the owner's feed, and no longer gets the owner's messages."""
 
 
 def apart_among(peer: "Peer", people: Iterable[FeedId]) -> Apart:
-    """Return those among some people, unless the owner hides them or has accepted their move."""
+    """Return which of ``people`` a fork keeps apart from the owner.
+
+    Left out are those whom the owner blocks or mutes, and whose move to a new identity the owner
+    has accepted.
+    """
     others = [feed for feed in people if feed != peer.id]
     forked = peer.replication.stopped_by_fork(others)
     # Until the owner has chosen a branch, publishing is paused, which has its own notice.
@@ -47,18 +56,20 @@ def apart_among(peer: "Peer", people: Iterable[FeedId]) -> Apart:
     if not (forked or unreached):
         return Apart([], [])
     network = network_of(peer, peer.id)
-    gone = network.hidden.union(network.successors)
-    return Apart(sorted({*forked} - gone), sorted({*unreached} - gone))
+    ignored = network.hidden.union(network.successors)
+    return Apart(sorted({*forked} - ignored), sorted({*unreached} - ignored))
 
 
 def apart_in_circles(peer: "Peer", fellows: Collection[FeedId]) -> Apart:
-    """Return those of the fellows who are in a circle that has not been continued.
+    """Return the members of the owner's latest circles whom a fork keeps apart from the owner.
 
-    The circles are read only if a fork concerns one of ``fellows``.
+    A circle that another one continues does not count. ``fellows`` are the people who may be
+    members: the circles are read only if a fork concerns one of them.
     """
     with suppress(StoreError):  # the store reports its trouble itself
         if any(apart_among(peer, fellows)):
-            # Not ``Community.here``: a steward whose feed has forked may never follow a deputy.
+            # A deputy can continue a circle as a new one. ``Community.here`` would count whoever
+            # has yet to follow there, which a steward whose feed has forked may never do.
             members = {feed for circle in peer.circles.latest() for feed in circle.remaining()}
             return apart_among(peer, members)
     return Apart([], [])
@@ -67,17 +78,20 @@ def apart_in_circles(peer: "Peer", fellows: Collection[FeedId]) -> Apart:
 def fork_warnings(
     peer: "Peer", apart: Apart, words: Words, names: Callable[[Sequence[FeedId]], str]
 ) -> list[str]:
-    """Return whose messages no longer arrive and whom the owner's miss, each with its remedy."""
-    found = []
+    """Return a translated warning with its advice for each list of ``apart`` that is not empty.
+
+    ``names`` joins the names of some people for a sentence.
+    """
+    warnings = []
     if apart.forked:
         text = N_(
             "The messages of {people} have split in two, so new ones no longer arrive here.",
             people=names(apart.forked),
         )
-        found.append((text, receive_again(peer, apart.forked)))
+        warnings.append((text, receive_again(peer, apart.forked)))
     if apart.unreached:
-        found.append((unreached_words(names(apart.unreached)), REACH_AGAIN))
-    return [" ".join(map(words.translate, each)) for each in found]
+        warnings.append((unreached_words(names(apart.unreached)), REACH_AGAIN))
+    return [" ".join(map(words.translate, sentences)) for sentences in warnings]
 
 
 def unreached_words(names: str) -> Phrase:
@@ -88,6 +102,10 @@ def unreached_words(names: str) -> Phrase:
 
 
 def receive_again(peer: "Peer", forked: Iterable[FeedId]) -> str:
-    """Return the remedy for a reader. A feed that hosted members need cannot be deleted."""
-    is_carried = peer.host or any(map(peer.replication.hosted_contacts, forked))
-    return _NEEDS_MOVE if is_carried else _FETCH_AGAIN
+    """Return the advice for a reader of forked feeds: fetch them again, or ask for a move.
+
+    Fetching again needs the feed to be deleted first. That is not possible if the owner's peer runs
+    on a host's computer, or if people whom the owner hosts need the feed.
+    """
+    must_keep_feed = peer.host or any(map(peer.replication.hosted_contacts, forked))
+    return _NEEDS_MOVE if must_keep_feed else _FETCH_AGAIN

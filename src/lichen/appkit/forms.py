@@ -1,4 +1,10 @@
-"""Forms that are read into a request, and shown again with the error if the request fails."""
+"""Forms that are read into a request, and shown again with the error if the request fails.
+
+An app writes two functions for a form: a ``Show`` that renders its page, usually with
+``shown_form``, and a ``Submit`` that acts. ``form_page`` makes the routes for both. A ``Visit`` is
+one request for a page. ``read_form`` lets a ``Submit`` build the same typed request as the API
+takes.
+"""
 
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
@@ -16,18 +22,21 @@ type Submit[AnyVisit: Visit] = Callable[[AnyVisit], Awaitable[Answer]]
 """Performs the action of a form, and returns where to go on. Raises ApiError."""
 
 _SWITCH = {"on": True, "yes": True, "off": False, "no": False, "": False}
-"""What forms send for a boolean, besides ``1``, ``0``, ``true`` and ``false``."""
+"""What forms send for a boolean, besides ``1``, ``0``, ``true`` and ``false``.
+
+msgspec converts those four by itself.
+"""
 
 
 def form_page[AnyVisit: Visit](
     path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]
 ) -> tuple[Page, Page]:
-    """Return a page and its form, which is sent to the same path."""
+    """Return two routes for one path: GET shows the page, and POST submits its form."""
     return Page(path, lambda visit: show(visit, None)), form_action(path, show, submit)
 
 
 def form_action[AnyVisit: Visit](path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> Page:
-    """Return the target of a form. If ``submit`` fails, ``show`` answers with the error."""
+    """Return the POST route of a form. If ``submit`` raises ApiError, ``show`` answers with it."""
 
     async def post(visit: AnyVisit) -> Answer:
         try:
@@ -53,10 +62,11 @@ def by_act[AnyVisit: Visit](actions: Mapping[str, Submit[AnyVisit]]) -> Submit[A
 def read_form[AnyRequest: BaseRequest[Any]](
     visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: object
 ) -> AnyRequest:
-    """Return a request in which the form sets only ``fields``, and the page sets ``fixed``.
+    """Return a request of the class ``kind``, filled in from a form. Raises ApiError.
 
-    Both use the Python names of the members. A field that was not sent keeps its default. Raises
-    ApiError.
+    The form sets only the members in ``fields``, so that a browser cannot set any other. The page
+    sets those in ``fixed``. Both use the members' Python names. A field that was not sent, such as
+    a box that is not ticked, keeps its default.
     """
     members = {member.name: member for member in msgspec.structs.fields(kind)}
     values = {members[name].encode_name: value for name, value in fixed.items()}
@@ -67,6 +77,7 @@ def read_form[AnyRequest: BaseRequest[Any]](
             is_switch = member.type in (bool, bool | None)
             values[member.encode_name] = _SWITCH.get(text, text) if is_switch else text
     try:
+        # A form has only texts. ``strict=False`` turns them into numbers and booleans.
         request: AnyRequest = msgspec.convert(values, kind, strict=False)
     except msgspec.ValidationError as error:
         raise wrong_call(kind.METHOD, error) from error

@@ -1,4 +1,8 @@
-"""What a host is told before leaving a circle or its group."""
+"""The warnings for a host who is about to leave a circle, or the private group of its chat.
+
+A *host* runs the peers of other members on their own computer. Newcomers join through the host's
+web *site*, to which a printed link, the *poster*, leads. Commands and pages share these texts.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -25,5 +29,8 @@ def is_host_in(circle: "Circle", feed: "FeedId") -> bool:
 
 
 def leaving_warnings(*, is_final: bool) -> list[str]:
-    """Return what becomes of members and poster. ``is_final``: the group is left too."""
+    """Return what becomes of the poster and the hosted members, untranslated.
+
+    ``is_final`` says that the host leaves the group too, and not just the circle.
+    """
     return [_POSTER_ENDS if is_final else _POSTER_WAITS, _MEMBERS_STAY]

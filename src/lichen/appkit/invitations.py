@@ -1,4 +1,8 @@
-"""The request that joins a circle by invitation. The app for groups answers it."""
+"""The request that joins a private circle by invitation.
+
+It is here because a command of the app ``circles`` sends it, the app ``groups`` answers it, and no
+app imports another.
+"""
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import MsgId
@@ -10,8 +14,12 @@ class AcceptedCircle(Hidden, frozen=True):
 
     name: str
     group: str
+    """The id of the circle's private group."""
     circle: MsgId | None
-    """Null until the peer has asked to join, which it does once the circle has arrived."""
+    """The circle's id.
+
+    Null until the peer has asked to join, which it does once the circle has arrived.
+    """
 
 
 class AcceptCircle(Request[AcceptedCircle]):

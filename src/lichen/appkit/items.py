@@ -1,4 +1,4 @@
-"""What apps need to know of a form from a browser's outbox."""
+"""What apps need of an *item*, a form that a browser's outbox sends until it is confirmed."""
 
 from lichen.node.items import NotYetError, pending_item
 

@@ -1,4 +1,10 @@
-"""Which posts of chats mention the owner or reply to the owner, and the view that finds them."""
+"""Which posts of chats mention the owner or reply to the owner, and the view that finds them.
+
+The *owner* is the person whose peer this is. A *view* is a set of tables that is built from the
+log; this one gets decrypted messages, and the app ``activity`` declares it. It only finds
+candidates for ``mention_news.py``. ``mention_kind`` decides, since a post may have been edited or
+deleted.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -19,7 +25,11 @@ REPLY = "reply"
 
 
 class MentionsView:
-    """Whom private posts and their edits mention, and what they reply to. Others have no row."""
+    """Whom private posts and their edits mention, and which message they quote.
+
+    ``feed`` is the mentioned person's ``feed_mark``, a short form of their id. ``received_no`` is
+    the post's position in the log.
+    """
 
     name = "private_mentions"
     title = N_("Mentions")
@@ -33,40 +43,47 @@ class MentionsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Record mentions and replies."""
+        """Record the mentions and replies of some new messages."""
         for row in rows:
             if row.type not in self.types or isinstance(row.content, str):
                 continue
             number = row.received_no
-            for mark in map(feed_mark, mentioned_in(row.content)):
-                db.execute("INSERT OR IGNORE INTO private_mentions VALUES (?, ?)", (mark, number))
+            for mentioned in map(feed_mark, mentioned_in(row.content)):
+                db.execute(
+                    "INSERT OR IGNORE INTO private_mentions VALUES (?, ?)", (mentioned, number)
+                )
             if key := answered_by(row.content):
                 db.execute("INSERT OR IGNORE INTO private_replies VALUES (?, ?)", (number, key))
 
 
 def mentioned_in(content: Mapping[str, JsonValue]) -> set[FeedId]:
-    """Return the people whom a post mentions."""
-    given = content.get("mentions")
-    if not isinstance(given, list):
+    """Return the people in a post's ``mentions``, each of which is an id or has one as ``link``."""
+    mentions = content.get("mentions")
+    if not isinstance(mentions, list):
         return set()
-    links = (each.get("link") if isinstance(each, dict) else each for each in given)
-    return {each for each in links if is_feed_id(each)}
+    links = (mention.get("link") if isinstance(mention, dict) else mention for mention in mentions)
+    return {link for link in links if is_feed_id(link)}
 
 
 def answered_by(content: Mapping[str, JsonValue]) -> MsgId | None:
-    """Return what a post quotes. Its root says nothing, since the chat chooses that by itself."""
+    """Return the id of the message that a post quotes, which is what makes it a reply.
+
+    Its root does not count. The chat chooses that by itself, so whoever began a thread would be
+    told of every message in it.
+    """
     key = content.get("quote")
     return key if is_msg_id(key) else None
 
 
 def mention_kind(peer: Peer, post: Opened) -> str:
     """Return ``MENTION`` or ``REPLY`` if another person's post is meant for the owner, or ""."""
-    own = peer.private.own_ids
-    if post.stored.author in own or post.is_deleted:
+    own_ids = peer.private.own_ids
+    if post.stored.author in own_ids or post.is_deleted:
         return ""
+    # The mentions of the latest edit count, since an edit can add or remove one.
     edit = peer.private.get(post.revision.key) if post.revision else None
-    if mentioned_in((edit or post).content).intersection(own):
+    if mentioned_in((edit or post).content).intersection(own_ids):
         return MENTION
     key = answered_by(post.content)
     answered = peer.log.get(key) if key else None
-    return REPLY if answered and answered.author in own else ""
+    return REPLY if answered and answered.author in own_ids else ""

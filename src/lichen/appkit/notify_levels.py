@@ -1,6 +1,7 @@
 """Which messages of a chat notify the owner: all, only mentions and replies, or none.
 
-Each choice is a private fact, named after its chat. The activity app has its page and method.
+Each choice is a private *fact* of the kind ``FACT``: a value that the owner publishes encrypted for
+themselves. It is named after its chat. The app ``activity`` has the page and method that set it.
 """
 
 import hashlib
@@ -16,7 +17,10 @@ OFF = "off"
 
 
 def chat_name(peer: Peer, group: str | None, people: Iterable[FeedId] = ()) -> str:
-    """Return the name of a chat's fact: its group, or a hash of the others in a conversation."""
+    """Return the name of a chat's fact: its group, or a hash of the others in a conversation.
+
+    All of the owner's ids are left out, so the name stays the same after a move to a new identity.
+    """
     others = sorted(set(people).difference(peer.private.own_ids))
     return group or hashlib.sha256(" ".join(others).encode()).hexdigest()
 
@@ -28,5 +32,5 @@ def levels_of(peer: Peer) -> dict[str, str]:
 
 
 def level_of(peer: Peer, group: str | None, people: Iterable[FeedId] = ()) -> str:
-    """Return the level of a group, or else of the conversation among these people."""
+    """Return the level of a group or, if that is None, of the conversation among ``people``."""
     return levels_of(peer).get(chat_name(peer, group, people), ALL)

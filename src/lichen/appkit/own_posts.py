@@ -1,4 +1,10 @@
-"""The owner's posts in a group that are not deleted, for work that deletes many of them."""
+"""Reads the owner's posts in a private group, for work that deletes or withdraws many things.
+
+A member who moves away from a circle takes back their posts, offers and gatherings. That work keeps
+no record of its progress, and starts again after a restart. So it must see every deletion that it
+has signed, or it would sign that again. A *view*, an index of the log, can lag behind. The work
+therefore reads the owner's feed itself, or first checks that its view has all of it.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -14,7 +20,7 @@ from lichen.words import N_
 
 
 async def require_own_feed_indexed(peer: Peer, view: str) -> None:
-    """Raise ApiError while a private view lacks own messages, which could be signed again."""
+    """Raise ApiError unless a private view has all of the owner's messages."""
     await peer.private.folded(view)
     last = peer.log.received(peer.id)
     if await asyncio.to_thread(peer.private.views.indexed_to, view, peer.id) < last:
@@ -22,7 +28,7 @@ async def require_own_feed_indexed(peer: Peer, view: str) -> None:
 
 
 def standing_posts(peer: Peer, group: str) -> list[Opened]:
-    """Return the posts, newest first. Call it in a thread.
+    """Return the owner's undeleted posts in a group, newest first. Call it in a thread.
 
     It reads the own feed, since a view may lack a deletion that was signed before a restart.
     """
@@ -40,6 +46,7 @@ def private_messages_of(peer: Peer, feed: FeedId) -> Iterator[Opened]:
     """Yield the private messages of a feed that the owner can read, oldest first. Blocking."""
     first = 1
     last = peer.log.received(feed)
+    # A run is as many consecutive messages as fit into ``RUN_BYTES_MAX``.
     while run := peer.log.run(feed, first, last, RUN_BYTES_MAX):
         yield from peer.private.at_numbers([stored.received_no for stored in run])
         first = run[-1].sequence + 1

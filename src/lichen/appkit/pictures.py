@@ -8,7 +8,10 @@ from lichen.words import N_
 
 
 async def add_private_picture(peer: Peer, upload: Upload) -> str:
-    """Store a picture encrypted and unshared, and return its link. Raises ApiError."""
+    """Store a picture encrypted, and return its link. Raises ApiError if it is no picture.
+
+    The file is not shared with other peers yet.
+    """
     attached = await attach(peer, upload, is_private=True)
     if not attached.type.startswith("image/"):
         hint = N_("Use a JPEG, PNG, WebP or GIF.")

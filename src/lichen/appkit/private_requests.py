@@ -1,4 +1,11 @@
-"""The requests and results for conversations and groups that more than one app uses."""
+"""The requests and results for conversations and groups that more than one app uses.
+
+A *conversation* is encrypted for each of a few people, and a *group* with a key that its members
+share. The *owner* is the person whose peer this is. The apps ``private`` and ``groups`` answer
+these requests. Commands import this module, so it must not import the peer, which is slow to load.
+
+The docstrings of the classes and their members become the reference of the API.
+"""
 
 from collections.abc import Sequence
 
@@ -11,6 +18,7 @@ from lichen.node.interface.requests import Json, Request
 from lichen.sdk.decrypted import DecryptedPost
 
 LIMIT_DEFAULT = 30
+"""How many conversations, threads or messages a call returns unless it sets a limit."""
 LIMIT_MAX = 200
 """The most conversations, threads or messages that one call returns."""
 
@@ -25,7 +33,7 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     group: str | None = None
     """Absent in a conversation."""
     people: list[FeedId]
-    """Who can read it besides the owner; in a group, also those who have left."""
+    """Who can read the post besides the owner; in a group, also those who have left."""
     may_have_more: bool = msgspec.field(default=False, name="mayHaveMore")
     """True if the group may have members who are unknown here; otherwise absent."""
     named: list[Json] | None = None
@@ -33,14 +41,16 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     unknown: list[str] | None = None
     """With ``named``: the names that match nobody."""
     withheld: list[FeedId] | None = None
-    """The readers from whom the owner's public block keeps it; absent if there are none."""
+    """The readers who will not get the post, since the owner blocks them in public; absent if none.
+    """
     unreachable: dict[FeedId, Obstacle] | None = None
     """The readers to whom no route is known, each with the reason; absent if there are none."""
     replaced: dict[FeedId, FeedId] | None = None
-    """In a conversation: the readers in whose place a circle of the owner has admitted a key that
-    cannot read it, each with that key; absent if there are none."""
+    """In a conversation: the readers whose key a circle of the owner has replaced, each with the
+    new key, which cannot read the post; absent if there are none.
+    """
     reader_count: int | None = msgspec.field(default=None, name="readerCount")
-    """In a group: how many people can read it, with the owner, as its chat counts them."""
+    """In a group: how many people can read the post, with the owner, as its chat counts them."""
 
 
 class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):
@@ -80,7 +90,7 @@ class WriteToGroup(PrivatePostRequest):
 
     METHOD = "groups.write"
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
 
 
 class GroupSummary(Hidden, frozen=True, rename="camel"):
@@ -88,20 +98,22 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
 
     id: str
     root: MsgId
-    """The message that created it."""
+    """The message that created the group."""
     name: str
-    """Empty if nobody has named it."""
+    """Empty if nobody has named the group."""
     creator: FeedId
     members: list[FeedId]
     invited_by: FeedId | None
     left: bool
+    """The owner has left the group."""
     unread: int
     last: DecryptedPost | None
     """The newest message; only ``groups.list`` fills in this and ``unread``."""
     is_earlier: bool = False
     """Only an identity from which the owner has moved was in it, so it counts as left."""
     is_exposed: bool = False
-    """Such an identity has its key, and can read what is written there."""
+    """An identity from which the owner has moved has the group's key, and can read what is written.
+    """
     former: Sequence[FeedId] = ()
     """The others who have left, but have the newest key and can read what reaches them."""
     may_have_more: bool = False

@@ -1,4 +1,8 @@
-"""The encrypted photo of a profile."""
+"""Reads and stores the encrypted photo of a member's profile in a private circle.
+
+A file is stored as a *blob*, named by its hash. The link to an encrypted one is its id with the key
+that decrypts it (``UnboxLink``).
+"""
 
 import os
 
@@ -10,7 +14,10 @@ from lichen.node.interface.peer import Peer
 
 
 def read_photo(peer: Peer, text: str) -> bytes:
-    """Return the stored file that a link names. Raises ApiError. Thread-safe."""
+    """Return the stored picture that a blob id or a link with a key names. Thread-safe.
+
+    Raises ApiError if it is not stored here, or cannot be decrypted.
+    """
     link = parse_unbox_link(text)
     blob = link.target if link else text
     data = peer.blobs.beginning(blob, peer.blobs.bytes_max) if is_blob_id(blob) else None
@@ -22,7 +29,10 @@ def read_photo(peer: Peer, text: str) -> bytes:
 
 
 async def store_photo(peer: Peer, data: bytes) -> UnboxLink:
-    """Store a small square under a new key, so that no two circles share a file."""
+    """Store a picture as a small square, encrypted and not yet shared. Raises ApiError.
+
+    Each call uses a new key, so that no two circles share a file.
+    """
     key = os.urandom(32)
     boxed = box_blob(await prepare_face(data), key)
     return UnboxLink(await peer.blobs.add(boxed, is_shared=False, is_encrypted=True), key)

@@ -1,4 +1,7 @@
-"""What built-in apps use of the check of readers; ``node/interface/readers.py`` has its rule."""
+"""What built-in apps use of the check that no old key of somebody who has moved reads a message.
+
+``node/interface/readers.py`` has the rule.
+"""
 
 from lichen.node.interface.readers import circles_to_remove_from, moved_among, old_readers
 from lichen.node.old_keys import Purpose, check_newcomers, old_key_reads

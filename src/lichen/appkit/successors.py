@@ -1,6 +1,18 @@
 """Old identities, and claims to be the new identity of a circle's member. Thread-safe.
 
-Somebody who makes a claim is not admitted automatically, since they would count twice.
+A person can get a new key, as after losing a phone. The *owner* of this peer learns of it in three
+ways:
+
+- A *claim* is the new key's own statement of who it was. It may be false. A claimant is not
+  admitted to a circle automatically, since they would count twice.
+- A *move* is a claim that the owner has accepted.
+- A *replacement* is an entry in a circle's *minutes* by which its *steward* admits the new key in
+  place of the old. It is only the steward's word, so it may be shown, but refuses nothing.
+
+A *continuation* is a new circle that carries on an earlier one. That of the deputy takes the
+earlier one's place in the ``line`` of their ``Community``, and is *undone* if the deputy is removed
+for good. That of any other member is a community of its own, with the original among its
+``origins``.
 """
 
 from collections.abc import Collection, Iterable
@@ -16,10 +28,9 @@ from lichen.people.network import network_of
 def old_identities(
     peer: Peer, feeds: Collection[FeedId], circles: Iterable[Circle] | None = None
 ) -> set[FeedId]:
-    """Return the feeds whose move the owner has accepted, or that a circle has replaced.
+    """Return those of ``feeds`` whose move the owner has accepted, or that a circle has replaced.
 
-    By default the circles are the owner's. Use it only for what is shown, since a replacement is
-    no more than a steward's word.
+    By default the circles are the owner's. Use the result only for what is shown.
     """
     if not feeds:
         return set()
@@ -31,7 +42,7 @@ def old_identities(
 
 
 def replaced_keys(peer: Peer, circles: Iterable[Circle] | None = None) -> dict[FeedId, FeedId]:
-    """Return the newest key for each key that some circles have replaced; by default the owner's.
+    """Map each key that some circles have replaced to the newest; by default the owner's circles.
 
     Any member can continue a circle and name anybody there. So if the original is among the circles
     too, only the original says who its people are.
@@ -50,9 +61,9 @@ def replaced_keys(peer: Peer, circles: Iterable[Circle] | None = None) -> dict[F
 
 
 def unreached_new_keys(peer: Peer, recipients: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Return the new key of each replaced recipient, unless the message reaches that key too.
+    """Map each replaced recipient to their new key, unless the message reaches that key too.
 
-    A replacement is a steward's word, so mention it and refuse nothing.
+    Callers warn of these, and send the message all the same.
     """
     readers = {peer.id, *recipients}
     return {
@@ -63,10 +74,10 @@ def unreached_new_keys(peer: Peer, recipients: Collection[FeedId]) -> dict[FeedI
 
 
 def second_keys(peer: Peer, readers: Collection[FeedId], circle: Circle) -> dict[FeedId, FeedId]:
-    """Return the replaced keys among a chat's readers whose new key reads too, with that key.
+    """Map each replaced key among a chat's readers to its new key, if that reads the chat too.
 
-    Both keys are shown as one person, unless the owner has accepted the move: then somebody else
-    may have the old key.
+    Callers show and count the two as one person. A key whose move the owner has accepted is left
+    out, since somebody else may have it.
     """
     replaced = replaced_keys(peer, [circle])
     new_keys = {old: new for old, new in replaced.items() if old in readers and new in readers}
@@ -75,28 +86,35 @@ def second_keys(peer: Peer, readers: Collection[FeedId], circle: Circle) -> dict
 
 
 def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:
-    """Return the member whose new identity somebody claims to be, unless that is dismissed.
+    """Return the member whose new identity ``feed`` claims to be; None if there is none.
 
-    The claim may be false. It is unknown while the claimant's feed has not been fetched. A
-    replacement in a continuation that was undone counts as a claim.
+    The claim may be false, and does not count if the owner has dismissed it. It is unknown while
+    the claimant's feed has not been fetched. A replacement in an undone continuation counts as a
+    claim.
     """
-    found = successions_around(peer, network_of(peer, peer.id), feed)
+    successions = successions_around(peer, network_of(peer, peer.id), feed)
     undone = peer.circles.community(circle).undone if circle.ever_deputies else ()
-    chain = [feed, *(old for each in undone for old in each.earlier_keys(feed))]
-    members = present_keys(peer, circle) if found or chain[1:] else set()
+    # The claimant, and then the keys that it may have had before.
+    chain = [feed, *(old for continuation in undone for old in continuation.earlier_keys(feed))]
+    members = present_keys(peer, circle) if successions or chain[1:] else set()
+    # The loop also visits what it appends, so it follows several moves in a row.
     for new in chain:
-        for each in found:
-            is_claimed = any(c.new == new and c.state != "dismissed" for c in each.claims)
-            if is_claimed and each.old not in chain:
-                chain.append(each.old)
+        for succession in successions:
+            is_claimed = any(
+                claim.new == new and claim.state != "dismissed" for claim in succession.claims
+            )
+            if is_claimed and succession.old not in chain:
+                chain.append(succession.old)
     return next((old for old in chain[1:] if old in members), None)
 
 
 def present_keys(peer: Peer, circle: Circle) -> set[FeedId]:
-    """Return the members besides the steward, and those of a continued circle who could follow.
+    """Return the keys whose place a newcomer could take: a circle's members except its steward.
 
-    It goes by the minutes, since it decides whom the steward's peer admits without being asked.
+    In a continuation, the members of the continued circle count too, unless the steward has refused
+    them: they may yet follow. This goes by the minutes and not by ``Community``, which differs
+    between readers, since it decides whom the steward's peer admits without being asked.
     """
-    old = peer.circles.get(circle.continues) if circle.continues else None
-    following = {*old.members} - circle.refused if old else set()
-    return following.union(circle.members) - {circle.steward}
+    continued = peer.circles.get(circle.continues) if circle.continues else None
+    may_follow = {*continued.members} - circle.refused if continued else set()
+    return may_follow.union(circle.members) - {circle.steward}

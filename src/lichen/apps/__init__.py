@@ -1,4 +1,9 @@
-"""The built-in apps, one folder each, and the loading of all apps."""
+"""The built-in apps, one folder each, and the loading of all apps.
+
+An app is a package whose module ``app`` declares it as ``APP``. Other Python distributions can add
+*installed* apps, which ``installed.py`` finds. The command line imports this module even for
+``--help``, so it imports the rest only when that is needed.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -26,7 +31,7 @@ PACKAGES: Sequence[str] = (
 def app_packages() -> Sequence[str]:
     """Return the package of every app: the built-in ones, then the installed ones.
 
-    ``PACKAGES`` has only the former, and reads no files.
+    Finding the latter reads files. ``PACKAGES`` is enough for the built-in ones.
     """
     from lichen.apps.installed import installed_packages  # noqa: PLC0415 (not for --help)
 
@@ -34,7 +39,7 @@ def app_packages() -> Sequence[str]:
 
 
 def load_apps() -> "Apps":
-    """Import every app, ``PACKAGE.app.APP``; an installed one that cannot be is left out.
+    """Import the ``APP`` of every app. An installed app that fails to load is left out.
 
     Raises ApiError when two apps use one name.
     """

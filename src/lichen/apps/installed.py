@@ -1,5 +1,7 @@
-"""Finds and loads the apps of other packages, by the entry point group ``lichen.apps``.
+"""Finds and loads the apps of other distributions, by the entry point group ``lichen.apps``.
 
+The value of such an entry point is a package, whose module ``app`` declares the app as ``APP``. A
+broken installed app must not stop the peer: it is left out, and the reason is kept for the user.
 The command line imports this module too, so slow imports are deferred.
 """
 
@@ -21,21 +23,25 @@ GROUP = "lichen.apps"
 
 
 def installed_packages() -> dict[str, str]:
-    """Return the package of each installed app, with the name of its distribution."""
+    """Map the package of each installed app to the name of its distribution."""
     if not any(map(_has_apps, dict.fromkeys(sys.path))):
         return {}
     # This takes longer to import than a whole command, and is seldom needed.
     from importlib.metadata import entry_points  # noqa: PLC0415
 
-    found = sorted(entry_points(group=GROUP), key=lambda point: (point.name, point.value))
-    return {point.value: point.dist.name if point.dist else point.name for point in found}
+    points = sorted(entry_points(group=GROUP), key=lambda point: (point.name, point.value))
+    return {point.value: point.dist.name if point.dist else point.name for point in points}
 
 
-def _has_apps(place: str) -> bool:
-    """Return whether an entry of ``sys.path`` has a distribution that declares apps."""
+def _has_apps(path_entry: str) -> bool:
+    """Return whether an entry of ``sys.path`` has a distribution that declares apps.
+
+    This is a quick check, which avoids importing ``importlib.metadata``. An empty entry means the
+    working folder.
+    """
     return any(
         f"[{GROUP}]".encode() in file.read_bytes()
-        for file in Path(place or ".").glob("*.*-info/entry_points.txt")
+        for file in Path(path_entry or ".").glob("*.*-info/entry_points.txt")
     )
 
 
@@ -45,7 +51,11 @@ def folder_of(package: str) -> Path:
 
 
 def load(packages: Sequence[str]) -> "Apps":
-    """Import the apps of these packages and the installed ones. Raises ApiError."""
+    """Import the built-in apps in ``packages``, and the installed ones.
+
+    An error in a built-in app is not caught. Raises ApiError if two apps, or an app and Lichen, use
+    the same name.
+    """
     from lichen.node.runtime.apps import Apps, LeftOut, are_built_in, check_app, check_names  # noqa: PLC0415
 
     apps = [_import_app(package) for package in packages]
@@ -61,6 +71,7 @@ def load(packages: Sequence[str]) -> "Apps":
             left_out.append(LeftOut(package, *_describe_failure(package, distribution, reason)))
         else:
             apps.append(app)
+    # Checking the names imports every page and method. A test does it for the built-in apps.
     if not are_built_in(apps):
         from lichen.api.methods import methods_of  # noqa: PLC0415
         from lichen.features import load_features  # noqa: PLC0415
@@ -70,10 +81,18 @@ def load(packages: Sequence[str]) -> "Apps":
 
 
 def app_in_traceback(error: BaseException) -> str | None:
-    """Return the package of an installed app through whose code an error was raised."""
+    """Return the package of an installed app through whose code an error was raised, or None.
+
+    The command line then reports a bug in that app, and not in Lichen.
+    """
+    # With the final dot, a package matches itself and its modules, but no longer name.
     modules = [f"{frame.f_globals.get('__name__')}." for frame, _ in walk_tb(error.__traceback__)]
-    found = (app for app in installed_packages() if any(m.startswith(f"{app}.") for m in modules))
-    return next(found, None)
+    involved = (
+        app
+        for app in installed_packages()
+        if any(module.startswith(f"{app}.") for module in modules)
+    )
+    return next(involved, None)
 
 
 def can_load(package: str) -> bool:
@@ -95,6 +114,7 @@ def _import_app(package: str) -> "App":
 
 
 def _describe_failure(package: str, distribution: str, reason: str) -> tuple[str, str]:
+    """Return the message and the hint for an app that is left out."""
     return (
         N_(
             "The app {package} is left out, for it cannot be loaded: {reason}",

@@ -1,4 +1,8 @@
-"""The features of the peer itself, one folder each."""
+"""The features of the peer itself, one folder each, such as invites or hosting.
+
+Unlike an app, a feature gets the whole ``Service``, which is all parts of an open peer. Each
+package in ``NAMES`` declares itself as ``FEATURE``.
+"""
 
 from functools import cache
 from importlib import import_module

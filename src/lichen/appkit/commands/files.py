@@ -6,7 +6,7 @@ from lichen.node.errors import cannot_read
 
 
 def read_start(file: Path, bytes_max: int) -> bytes:
-    """Return a file's content, up to ``bytes_max``. Raises ApiError, which says why it cannot."""
+    """Return the first ``bytes_max`` bytes of a file. Raises ApiError if it cannot be read."""
     try:
         with file.open("rb") as opened:
             return opened.read(bytes_max)

@@ -1,4 +1,9 @@
-"""Private groups in commands: look one up, and label it."""
+"""Private groups in commands: finds one by what the user typed, and labels it.
+
+A group is found by its name, or by the start of its id or of its *root*, the message that created
+it. Both ids begin with "%". A command that writes to a group needs the whole name or a
+confirmation, since a wrong match would send a private text to the wrong people.
+"""
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Protocol
@@ -12,9 +17,12 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 NAME_CELLS = 40
+"""The most columns of a terminal that a group's name takes."""
 
 
 class _GroupIds(Protocol):
+    """What a group and an invitation to one have in common."""
+
     @property
     def id(self) -> str: ...
 
@@ -25,16 +33,18 @@ class _GroupIds(Protocol):
 async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = False) -> GroupSummary:
     """Return the owner's group with this name or id prefix. Raises ApiError.
 
-    With ``takes_prefix``, the start of a name is enough. That is too little to choose readers.
+    With ``takes_prefix``, the start of a name is enough. Do not set it to choose a text's readers.
     """
     groups = await ListGroups().call(client)
-    named = [(each, each.earlier_name) for each in groups if each.earlier_name]
-    named += [(each, each.name) for each in groups]
+    # The chat of a renamed circle is still found by its earlier name. The present name comes last,
+    # so that it is the one that a list of several matches shows.
+    named = [(group, group.earlier_name) for group in groups if group.earlier_name]
+    named += [(group, group.name) for group in groups]
     return match_group(named, text, _("Your groups: lichen group list"), takes_prefix=takes_prefix)
 
 
 async def choose_group(out: Output, client: "Client", text: str) -> GroupSummary:
-    """Like ``resolve_group``, but offer at a terminal the one group whose name starts so."""
+    """Like ``resolve_group``, but at a terminal offer the one group whose name starts so."""
     try:
         return await resolve_group(client, text)
     except ApiError as error:
@@ -53,32 +63,32 @@ def match_group[Found: _GroupIds](
 
     Raises ApiError with ``hint`` if there is none, and AmbiguousId if there are several.
     """
-    typed = safe_line(text).removesuffix("…")
-    is_prefix = len(typed) > 1 and typed.startswith("%")
+    typed = safe_line(text).removesuffix("…")  # commands print a shortened id with a final "…"
+    is_id_prefix = len(typed) > 1 and typed.startswith("%")
     named = list(named)
-    names = [(safe_line(name), each.id) for each, name in named]
-    called = named_as(typed, names, takes_prefix=takes_prefix and bool(typed))
-    found = {
-        each.id: (each, name)
-        for each, name in named
-        if each.id in called
-        or (is_prefix and (each.id.startswith(typed) or each.root.startswith(typed)))
+    names = [(safe_line(name), group.id) for group, name in named]
+    ids_by_name = named_as(typed, names, takes_prefix=takes_prefix and bool(typed))
+    matches = {
+        group.id: (group, name)
+        for group, name in named
+        if group.id in ids_by_name
+        or (is_id_prefix and (group.id.startswith(typed) or group.root.startswith(typed)))
     }
-    if len(found) == 1:
-        ((group, _name),) = found.values()
+    if len(matches) == 1:
+        ((group, _name),) = matches.values()
         return group
-    if not found:
-        words = _("No group found for {text}.").format(text=safe_line(text, NAME_CELLS))
+    if not matches:
+        message = _("No group found for {text}.").format(text=safe_line(text, NAME_CELLS))
         if meant := named_as(typed, [(name, name) for name, _id in names], takes_prefix=True):
-            words = _("Give the group's whole name, so that nothing reaches the wrong people.")
+            message = _("Give the group's whole name, so that nothing reaches the wrong people.")
             hint = _("Did you mean: {choices}").format(choices=", ".join(sorted(set(meant))))
-        raise ApiError(Exit.NOT_FOUND.slug, words, hint)
-    lines = [f"{ref}  {safe_line(name, NAME_CELLS)}" for ref, (_group, name) in found.items()]
-    raise AmbiguousId(safe_line(text, NAME_CELLS), list(found), lines)
+        raise ApiError(Exit.NOT_FOUND.slug, message, hint)
+    lines = [f"{ref}  {safe_line(name, NAME_CELLS)}" for ref, (_group, name) in matches.items()]
+    raise AmbiguousId(safe_line(text, NAME_CELLS), list(matches), lines)
 
 
 def warn_if_exposed(out: Output, group: GroupSummary) -> None:
-    """Warn if an earlier identity has the key of a group that the owner is in."""
+    """Warn if an identity from which the owner has moved can read a group that they are in."""
     if group.is_exposed and not group.left:
         out.warning(
             _("Whoever has your old key can read this group. If it was stolen, start a new group.")

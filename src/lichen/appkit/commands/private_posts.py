@@ -1,4 +1,9 @@
-"""Publish an encrypted post, for ``reply``, ``post --to``, ``post --group`` and ``group write``."""
+"""Publishes an encrypted post from a command, and prints who can read it.
+
+It serves ``reply``, ``post --to``, ``post --group`` and ``group write``. The post's id goes to
+standard output, and what is said about its readers to standard error. In a *dry run*, nothing is
+published: the result has no ``message``, and the content is printed instead of the id.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -43,35 +48,38 @@ async def write_to_people(
     is_as_written: bool = False,
     quote: str | None = None,
 ) -> None:
-    """Publish a text for the people named by the user, and print who can read it.
+    """Publish a text for ``people``, which are names or ids as typed. Raises ApiError.
 
-    ``warning`` is a content warning, and ``quote`` the id of a message to quote. Raises ApiError.
+    ``root`` is the message to reply to, ``warning`` a content warning, and ``quote`` the id of a
+    message to quote. With ``is_as_written``, no ``@Name`` becomes a mention.
     """
     out = session.out
     async with session.client() as client:
-        key = None if root is None else await resolve_id(client, root, MESSAGE)
+        root_id = None if root is None else await resolve_id(client, root, MESSAGE)
         names = Names(client)
         feeds = [FeedId(await resolve_id(client, who, PERSON)) for who in people]
         request = WritePrivately(
-            feeds, root=key, quote=quote, content_warning=warning, as_written=is_as_written
+            feeds, root=root_id, quote=quote, content_warning=warning, as_written=is_as_written
         )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
     with _reported(out, sent, names):
         if sent.message:
-            words = _("Encrypted and published as your message number {sequence}.")
+            sentence = _("Encrypted and published as your message number {sequence}.")
             message = msgspec.convert(sent.message, _Message)
-            out.info(words.format(sequence=message.value.sequence))
+            out.info(sentence.format(sequence=message.value.sequence))
         if readers := ", ".join(map(names.name, sent.people)):
             out.info(_("Readable by you and: {people}").format(people=readers))
         else:
             out.info(_("Readable by you alone."))
+        # A circle's steward can admit a member's new key in place of a lost one. That is only the
+        # steward's word, so it warns and refuses nothing.
         for old, new in (sent.replaced or {}).items():
-            words = _(
+            sentence = _(
                 "Your circle has admitted a new identity in place of {name}. "
                 "This message does not reach it. Its id is: {id}"
             )
-            out.warning(words.format(name=names.name(old), id=new))
+            out.warning(sentence.format(name=names.name(old), id=new))
 
 
 async def write_to_group(
@@ -86,41 +94,45 @@ async def write_to_group(
 ) -> None:
     """Do the same as ``write_to_people`` for a group."""
     async with session.client() as client:
-        found = await choose_group(session.out, client, group)
+        summary = await choose_group(session.out, client, group)
         names = Names(client)
-        key = None if root is None else await resolve_id(client, root, MESSAGE)
-        warn_if_exposed(session.out, found)
+        root_id = None if root is None else await resolve_id(client, root, MESSAGE)
+        warn_if_exposed(session.out, summary)
         request = WriteToGroup(
-            found.id, root=key, quote=quote, content_warning=warning, as_written=is_as_written
+            summary.id, root=root_id, quote=quote, content_warning=warning, as_written=is_as_written
         )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
-    # A peer that has run since before an update sends no count.
+    # A peer that has run since before an update sends no count. ``people`` lacks the owner.
     count = sent.reader_count or len(sent.people) + 1
     people = (
         WORDS.ngettext("at least {n} person", "at least {n} people", count)
         if sent.may_have_more
         else WORDS.ngettext("{n} person", "{n} people", count)
     ).format(n=WORDS.number(count))
-    with _reported(session.out, sent, names, len(found.former)):
-        words = _("To everyone in {group}, {people}")
-        session.out.info(words.format(group=group_label(found, names), people=people))
+    with _reported(session.out, sent, names, len(summary.former)):
+        sentence = _("To everyone in {group}, {people}")
+        session.out.info(sentence.format(group=group_label(summary, names), people=people))
 
 
 @contextmanager
 def _reported(
     out: Output, sent: PublishedPrivately, names: Names, former_count: int = 0
 ) -> Iterator[None]:
-    """Print the id of a post or, after a dry run, its content. The block prints its readers."""
+    """Print a post's id or content, let the block name its readers, and warn of unreached ones.
+
+    ``former_count`` is how many of a group's readers have left it, and only still have its key.
+    """
     if sent.message:
         out.value(sent, msgspec.convert(sent.message, _Message).key)
     else:
         out.value(sent, encode_compact(sent.content))
     yield
     unreachable = sent.unreachable or {}
-    # A group's members are not known to have joined until they write.
-    tells_all = not sent.group or len(unreachable) == len(sent.people) - former_count
-    words = {
+    # A group's members are not known to have joined until they write. So in a group, only the
+    # owner's own blocks are reported, unless no member at all is known to be reached.
+    reports_all = not sent.group or len(unreachable) == len(sent.people) - former_count
+    warnings = {
         "you-block": _("You block {name}. Others may still pass this on to them."),
         "blocks-you": _("{name} blocks you, so this will not arrive."),
         "no-route": _(
@@ -134,7 +146,7 @@ def _reported(
                 "You block {people} in public, so this will not arrive until you unblock them."
             )
             out.warning(text.format(people=names.name(feed)))
-        elif tells_all or obstacle == "you-block":
-            out.warning(words[obstacle].format(name=names.name(feed)))
+        elif reports_all or obstacle == "you-block":
+            out.warning(warnings[obstacle].format(name=names.name(feed)))
     if not sent.message:
         out.info(_("Nothing was published."))

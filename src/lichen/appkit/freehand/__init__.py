@@ -4,6 +4,7 @@
 line in any order, and guesses where a preview lets somebody check the result. Its patterns match
 text in lower case and without accents.
 
-``days`` and ``clocks`` find one part each, and ``lines`` finds them in a line. ``doubts`` names the
-guesses and what is left unused. ``reader`` reads a text that is one date.
+``days`` finds the days of a line, ``clocks`` its time of day, and ``lines`` puts them together with
+the rest. ``doubts`` names the guesses and what is left unused. ``reader`` reads a text that is one
+date. ``docs/reference/input.md`` has the rules, with examples.
 """
