@@ -3,7 +3,8 @@
 A *contact* message states the relation of its author to one person. A *public* block is seen by
 other peers, which then keep the author's messages from that person. A *private* one is encrypted
 for the owner of this peer alone (``recps``), so other peers still see the last public contact.
-Either kind stops this peer from fetching the person's feed.
+Either kind stops this peer from fetching the person's feed, unless one of the owner's circles needs
+that feed; see "Circles" in ``docs/explanation/replication.md``.
 
 The latest contact about a person counts, here and in the JavaScript library ssb-friends. One
 without ``following: true`` unfollows. So ending a private block repeats the follow that preceded
@@ -148,7 +149,7 @@ def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
 
 
 def withheld_from(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
-    """Return those of ``feeds`` who get no messages of the owner, who blocks them in public.
+    """Return those of ``feeds`` from whom the owner's public block keeps new messages.
 
     Thread-safe.
     """

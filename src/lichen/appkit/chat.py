@@ -178,7 +178,7 @@ class Window(msgspec.Struct, frozen=True):
     read_to_no: int
     """The read mark before this request; 0 if the chat was never read."""
     newest_no: int
-    """Where the read mark moves once the page is seen."""
+    """Where the read mark moves once the page is seen, unless the mark is further already."""
     hidden_count: int
     """How many messages are left out because the owner blocks or mutes their authors."""
     earlier: int | str | None

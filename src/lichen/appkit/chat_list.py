@@ -1,7 +1,8 @@
 """The list under Chats: the rows and links that apps add to it, and the text of a row.
 
 An app declares its part as ``App.chats``. A row is a ``ChatItem``, which ``web/chat_rows.html``
-renders. If an app's hook fails, ``collect`` logs that and leaves the app out.
+renders. If an app's hook fails, ``collect`` logs that and leaves the app out, but it passes on a
+StoreError.
 """
 
 from collections.abc import Iterable

@@ -2,7 +2,7 @@
 
 The *owner* is the person whose peer this is. A *circle* is people who decide together; a private
 one has a *group*, whose key encrypts its chat. A *continuation* is a new circle that carries on an
-earlier one. Its steward, who runs it, can also *replace* a member's key with a new one.
+earlier one. The *steward*, who runs a circle, can *replace* a member's key with a new one.
 
 A continuation by the circle's deputy takes its place: both are one ``Community``, whose ``line``
 lists them, the latest first. A continuation by an ordinary member, an *offshoot*, is a community of
@@ -80,8 +80,8 @@ def naming_circle(peer: Peer, circle: Circle) -> Circle:
 def _takes_place_of(offshoot: Community, original: Community, peer: Peer) -> bool:
     """Return whether an offshoot stands for the original community, for the owner.
 
-    It does unless the owner has joined a later circle of the original's line than the one that the
-    offshoot continues.
+    It does if it continues a circle of the original's line, and the owner has joined no later
+    circle of that line.
     """
     origin_ids = {origin.id for origin in offshoot.origins}
     for circle in original.line:

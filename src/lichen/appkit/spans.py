@@ -292,6 +292,7 @@ def with_halves(start: Clock, end: Clock) -> tuple[Clock, Clock]:
     if start.is_open and end.has_half:
         # Equal hours, as in 8-8pm, are twelve hours apart.
         return Clock((end.minutes - (length or NOON)) % (2 * NOON)), end
+    # If neither time decides, a start before dawn is taken for the afternoon: 2-4 is 14:00-16:00.
     if start.is_open and end.is_open and start.minutes < DAWN:
         start = Clock(start.minutes + NOON, has_half=True)
     if end.is_open and (start.has_half or start.is_open):

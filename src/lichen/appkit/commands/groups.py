@@ -1,7 +1,7 @@
 """Private groups in commands: finds one by what the user typed, and labels it.
 
 A group is found by its name, or by the start of its id or of its *root*, the message that created
-it. Both ids begin with "%". A command that writes to a group needs the whole name or a
+it. Both ids begin with "%". A command that writes to a group takes the start of a name only after a
 confirmation, since a wrong match would send a private text to the wrong people.
 """
 

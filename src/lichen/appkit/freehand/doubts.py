@@ -5,8 +5,9 @@ sentence that tells the writer of such a guess, in the preview of a form or besi
 command. It changes no reading. The rule is that every typed number is used or reported.
 
 ``Parts.form`` says how the day is written: "weekday" (Sat), "numbered" (Sat 16), "near" (tomorrow),
-or with a month. ``Parts.days`` and ``Parts.time`` are matches in the line in lower case; the time
-has the groups ``start``, ``to`` and ``end``. In the patterns here, ``[^\W\d]`` is a letter.
+or another form of ``days.py``. ``Parts.days`` and ``Parts.time`` are matches in the line in lower
+case; the time has the groups ``start``, ``to`` and ``end``. In the patterns here, ``[^\W\d]`` is a
+letter.
 """
 
 import datetime as dt

@@ -188,8 +188,9 @@ def names_people(text: str) -> bool:
 def find_parts(line: str, today: dt.date | None = None) -> Parts | None:
     """Return the parts of a line; None unless it has one date, and nothing of another.
 
-    With ``today``, the calendar decides whether a number after a weekday is a day or a time: it is
-    a day if the next day with that number is such a weekday.
+    A number after a weekday can be a day, or belong to the time or the name. Where the wording
+    leaves that open, as in "samedi 16 à 18h", ``today`` lets the calendar decide: the number is a
+    day if the next day with that number is such a weekday.
     """
     text = re.sub(_VOWEL_MARKS, "", line).removeprefix("-").removeprefix("*")
     text, zone = _split_zone(_ALL_DAY.sub("", text))

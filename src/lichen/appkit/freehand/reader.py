@@ -4,10 +4,11 @@ There are two grammars. The *released* one (``spans.py``) is that of commands an
 cannot change, since scripts rely on it. The *freehand* one (``lines.py``) takes more spellings, and
 guesses. A *notice* is a sentence that asks the writer to check a guess.
 
-- Web forms, which show a preview, call ``read_date`` and ``read_end``. These read freehand, and
-  fall back on the released grammar.
-- Methods read with the released grammar. They call ``find_time`` for what that refuses, and
-  ``doubts_about`` to say where a form would have read the text otherwise.
+- Web forms, which show a preview, read freehand and fall back on the released grammar. That of a
+  gathering calls ``read_date`` and ``read_end``, and those of polls start from ``date_parts``.
+- Methods read with the released grammar. What that refuses goes to ``find_time`` for a gathering,
+  and to ``lines.find_date`` for a poll. ``doubts_about`` says where a form would have read the text
+  otherwise.
 
 ``order`` says whether 3/4 has the day or the month first. If it is empty, such a date is refused.
 """
