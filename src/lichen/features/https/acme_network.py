@@ -1,6 +1,8 @@
 """Sends the requests of the ``acme`` library, which blocks, through the peer's HTTPS client.
 
-They thus use the peer's proxy and trusted roots, and end when the peer stops.
+ACME is the protocol by which a certificate authority issues certificates. ``order.py`` and
+``renewal_info.py`` run the library in a thread, and ``PeerAdapter`` hands each request to the event
+loop. The requests thus use the peer's proxy and trusted roots, and end when the peer stops.
 """
 
 import asyncio
@@ -19,10 +21,12 @@ from requests.adapters import BaseAdapter
 
 from lichen.node.net.http import HttpClient, HttpResponse, parse_wait
 
-NONCE_RETRIES_MAX = 10  # an authority may refuse any nonce, and the library retries only once
-POLL_S_MAX = 3  # the library sleeps this long at most, since that cannot be interrupted
+NONCE_RETRIES_MAX = 10
+"""An authority may refuse any nonce (a request's one-time token). The library retries only once."""
+POLL_S_MAX = 3
+"""The longest ``Retry-After`` that the library sees, since its sleep cannot be interrupted."""
 FAULTS = (errors.Error, JoseError, OSError, ValueError, LookupError, AttributeError, TypeError)
-"""The library raises the last four for an answer of an unexpected shape."""
+"""What a failed exchange raises. The last four come from an answer of an unexpected shape."""
 
 
 class PeerAdapter(BaseAdapter):
@@ -31,12 +35,13 @@ class PeerAdapter(BaseAdapter):
     def __init__(self, http: HttpClient) -> None:
         super().__init__()
         self.wait_s = 0.0
-        """How long the last answer asked us to wait."""
+        """The last answer's ``Retry-After`` in seconds, before it was cut to ``POLL_S_MAX``."""
         self._http = http
         self._loop = asyncio.get_running_loop()
         self._running: Future[HttpResponse] = Future()
         self._is_closed = False
         self._lock = Lock()
+        """Keeps ``close`` from missing a request that the thread is just starting."""
 
     def send(self, request: Any, *_args: Any, **_options: Any) -> requests.Response:
         """Return the response. Raises ApiError, or ``CancelledError`` after ``close``."""
@@ -45,8 +50,11 @@ class PeerAdapter(BaseAdapter):
         with self._lock:
             if self._is_closed:
                 raise CancelledError
-            sent = self._http.send(request.method, request.url, body, headers, allows_private=True)
-            self._running = asyncio.run_coroutine_threadsafe(sent, self._loop)
+            # The owner may have chosen a private authority, on their own network.
+            sending = self._http.send(
+                request.method, request.url, body, headers, allows_private=True
+            )
+            self._running = asyncio.run_coroutine_threadsafe(sending, self._loop)
         response = _convert(self._running.result())
         response.request = request
         response.url = request.url
@@ -66,8 +74,9 @@ class Network(client.ClientNetwork):
 
     def __init__(self, key: JWK | None, adapter: PeerAdapter) -> None:
         super().__init__(key, alg=ES256, user_agent="Lichen acme-python")
-        self.session.trust_env = False
-        self.session.headers.clear()  # they offer compression
+        self.session.trust_env = False  # no proxy or credentials from the environment
+        self.session.headers.clear()  # the default headers offer compression, which nothing undoes
+        # Without another adapter, an authority cannot lead to plain HTTP or past the peer's proxy.
         self.session.adapters.clear()
         self.session.mount("https://", adapter)
 
@@ -83,6 +92,7 @@ class Network(client.ClientNetwork):
 
 
 def _convert(answer: HttpResponse) -> requests.Response:
+    """Return an answer as a response of ``requests``, with repeated headers joined by commas."""
     response = requests.Response()
     response.status_code, response.raw = answer.status, BytesIO(answer.body)
     for name, _ in answer.headers:

@@ -1,4 +1,10 @@
-"""Checks the address of a site as somebody typed it."""
+"""Checks and normalises the address of a public site, as somebody typed it.
+
+A ``SiteAddress`` has either the owner's ``domain``, or a ``name`` that a room (a relay server)
+lends under its own domain and forwards to this peer. HTTPS comes from one of three sources: the
+owner's certificate files, a reverse proxy on this computer, or a certificate that Lichen orders
+from an authority by the ACME protocol. Settings that would be ignored are refused.
+"""
 
 import re
 from contextlib import suppress
@@ -16,8 +22,9 @@ from lichen.words import N_
 
 LOOPBACK = "127.0.0.1"
 ACME_PROTOCOL = "acme-tls/1"
-"""What an authority asks for in its TLS greeting when it checks an address."""
+"""The ALPN protocol that an authority asks for in its TLS greeting when it checks a name."""
 HOST_CHARACTERS_MAX = 253
+"""The longest name that DNS allows."""
 _PRIVATE_ENDINGS = (
     ".arpa",
     ".example",
@@ -30,6 +37,7 @@ _PRIVATE_ENDINGS = (
     ".onion",
     ".test",
 )
+"""Endings of names for which Let's Encrypt issues no certificate. A private authority may."""
 
 _is_label = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?").fullmatch
 _is_email = re.compile(r"[\w.+'-]+@[\w-]+(\.[\w-]+)+", re.ASCII).fullmatch
@@ -38,15 +46,15 @@ _is_email = re.compile(r"[\w.+'-]+@[\w-]+(\.[\w-]+)+", re.ASCII).fullmatch
 def parse_domain(typed: str) -> tuple[str, int]:
     """Return the host and port of a domain or link, as browsers write them. Raises ApiError."""
     typed = typed.strip()
-    wrong = N_("{text} is not a domain.", text=typed[:HOST_CHARACTERS_MAX])
+    message = N_("{text} is not a domain.", text=typed[:HOST_CHARACTERS_MAX])
     with suppress(ValueError):
         url = urlsplit(typed if "://" in typed else f"https://{typed}")
         host = ascii_host(url).removesuffix(".")
         is_name = len(host) <= HOST_CHARACTERS_MAX and all(map(_is_label, host.split(".")))
-        has_more = url.path.strip("/") or url.query or url.fragment or "@" in url.netloc
-        if url.scheme in {"http", "https"} and is_name and not has_more and url.port != 0:
+        has_other_parts = url.path.strip("/") or url.query or url.fragment or "@" in url.netloc
+        if url.scheme in {"http", "https"} and is_name and not has_other_parts and url.port != 0:
             return host, url.port or HTTPS_PORT
-    raise ApiError("usage", wrong, N_("Example: {url}", url="street.example.org"))
+    raise ApiError("usage", message, N_("Example: {url}", url="street.example.org"))
 
 
 def host_header(host: str, port: int) -> str:
@@ -76,11 +84,12 @@ def check_address(address: SiteAddress) -> SiteAddress:
 
 
 def _check_listener(address: SiteAddress) -> None:
+    """Raise ApiError unless the port, interface and proxy fit the kind of address."""
     if address.name and (address.port or address.interface or address.is_proxied):
         raise ApiError("usage", N_("A name from a room needs no port, interface or proxy."))
     if address.is_proxied and (address.certificate or address.interface not in {"", LOOPBACK}):
-        words = N_("Behind a proxy, Lichen listens on 127.0.0.1 and uses no certificate.")
-        raise ApiError("usage", words)
+        message = N_("Behind a proxy, Lichen listens on 127.0.0.1 and uses no certificate.")
+        raise ApiError("usage", message)
     if address.is_proxied and not address.port:
         raise ApiError("usage", N_("Behind a proxy, choose a port with --listen-port."))
     try:
@@ -90,11 +99,13 @@ def _check_listener(address: SiteAddress) -> None:
 
 
 def _check_order(address: SiteAddress) -> None:
+    """Raise ApiError if a certificate for the address cannot be ordered from its authority."""
     if not address.authority.startswith("https://"):
         raise no_authority(address.authority)
     if host := address.domain.partition(":")[0]:
         is_private = "." not in host or host.endswith(_PRIVATE_ENDINGS)
-        if host.rpartition(".")[2].isdigit() or (is_private and address.authority == LETS_ENCRYPT):
+        is_numeric = host.rpartition(".")[2].isdigit()  # such as an IPv4 address
+        if is_numeric or (is_private and address.authority == LETS_ENCRYPT):
             raise ApiError(
                 "usage",
                 N_("{host} is not a public domain, so it gets no certificate.", host=host),
@@ -112,9 +123,10 @@ def _check_order(address: SiteAddress) -> None:
 
 def no_authority(url: str) -> ApiError:
     """Return the error for a URL that is not that of an ACME directory."""
-    words = N_("{url} is not the directory of a certificate authority.", url=url)
-    return ApiError("usage", words, N_("Example: {url}", url=LETS_ENCRYPT))
+    message = N_("{url} is not the directory of a certificate authority.", url=url)
+    return ApiError("usage", message, N_("Example: {url}", url=LETS_ENCRYPT))
 
 
 def _absolute(path: str) -> str:
+    """Return a path that does not depend on the working directory. An empty one stays empty."""
     return path and str(Path(path).expanduser().absolute())

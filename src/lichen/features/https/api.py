@@ -19,22 +19,23 @@ class SiteAddress(Record, frozen=True, forbid_unknown_fields=True):
     """Where browsers find a site, and where its certificate comes from."""
 
     domain: str = ""
-    """An own name that leads to this computer, with ``:PORT`` unless browsers use 443."""
+    """Your own name that leads to this computer, with ``:PORT`` unless browsers use 443."""
     name: str = ""
     """Instead of a domain: the first part of a name that a room lends."""
     room: str = ""
     """The id or host of that room. Empty: the joined one that lends names."""
     interface: str = ""
-    """The IP address to listen on. Empty: that of the peer."""
+    """The IP address to listen on. Empty: the one on which the peer listens."""
     port: Port = 0
     """The port to listen on. 0: the one that browsers use."""
     certificate: PathToRead = ""
     """A PEM file. Empty: the certificate is obtained from ``authority``."""
     key: PathToRead = ""
+    """The PEM file with the key of ``certificate``. Empty: the key is in the same file."""
     is_proxied: bool = False
     """A reverse proxy provides HTTPS, and the site speaks plain HTTP on loopback."""
     authority: str = LETS_ENCRYPT
-    """The URL of an ACME directory."""
+    """The URL of the certificate authority's ACME directory."""
     email: str = ""
     """A contact, if the authority requires one. Expect no notice of expiry."""
     agrees_to_terms: bool = False
@@ -55,21 +56,23 @@ class SiteStatus(Record, frozen=True):
     """The state of a public site."""
 
     origin: str = ""
-    """Empty if there is no site."""
+    """The site's address, ``https://HOST[:PORT]``. Empty if there is no site."""
     is_open: bool = False
     """It accepts visitors, with a certificate that has not expired."""
     expires_s: Number | None = None
-    """The end of the certificate, in Unix time."""
+    """When the certificate expires, in Unix time. Null if Lichen has none, as behind a proxy."""
     problem: str | None = None
-    """Why it is not open, or what is wrong with its certificate."""
+    """Why the site is not open, or what is wrong with its certificate, in English."""
     remedy: str | None = None
+    """What to do about the problem, in English."""
     problem_phrase: Json = None
     """The problem in a form that can be translated."""
     remedy_phrase: Json = None
+    """The remedy in a form that can be translated."""
 
     @property
     def error(self) -> ApiError | None:
-        """Return the problem and its remedy, ready to be translated."""
+        """Return the problem and its remedy, ready to be translated; None without a problem."""
         if self.problem is None:
             return None
         remedy = parse_phrase(self.remedy_phrase) or self.remedy or ""

@@ -1,4 +1,8 @@
-"""The options and the output that commands for a public site share."""
+"""The options and the output that the commands for a public site share.
+
+The commands of ``hosting`` and ``devices`` use them. A site's certificate normally comes from an
+authority such as Let's Encrypt, which is contacted only if the owner agrees to its terms.
+"""
 
 from collections.abc import Callable
 from functools import wraps
@@ -15,11 +19,12 @@ from lichen.features.https.api import SiteAddress, SiteStatus
 
 _FILE = click.Path(dir_okay=False, path_type=Path)
 _PREFIX = "site_"
-"""Keeps the parameters apart from those of the command."""
+"""Begins the Python names of these options, so that they do not clash with the command's own."""
 
 
-def _option(flag: str, field: str, text: str, **more: Any) -> Callable[[Any], Any]:
-    return click.option(flag, _PREFIX + field, help=text, **more)
+def _option(flag: str, field: str, help_text: str, **more: Any) -> Callable[[Any], Any]:
+    """Return the option for a field of ``SiteAddress``. Every field needs one in ``_OPTIONS``."""
+    return click.option(flag, _PREFIX + field, help=help_text, **more)
 
 
 _OPTIONS = (
@@ -73,20 +78,26 @@ def site_options(function: Callable[..., object]) -> Callable[..., object]:
 
     @wraps(function)
     def run(session: Session, **parameters: Any) -> object:
-        given: dict[str, Any] = {}
+        fields: dict[str, Any] = {}
         for field in SiteAddress.__struct_fields__:
+            # An option that was left out keeps the field's default. Paths are made absolute, since
+            # the running peer may have another working directory.
             if value := parameters.pop(_PREFIX + field):
-                given[field] = str(value.absolute()) if isinstance(value, Path) else value
-        address = ask_about_terms(session.out, SiteAddress(**given))
+                fields[field] = str(value.absolute()) if isinstance(value, Path) else value
+        address = ask_about_terms(session.out, SiteAddress(**fields))
         return function(session, address=address, **parameters)
 
+    # Decorators apply from the bottom up, so this keeps the order of ``_OPTIONS`` in the help.
     for option in reversed(_OPTIONS):
         option(run)
     return run
 
 
 def ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
-    """Return an address with the agreement to its authority's terms, if somebody gives it."""
+    """Ask the user to agree to the authority's terms, and return the address with the answer.
+
+    Nothing is asked if they have agreed, if no certificate is ordered, or if no address is given.
+    """
     if (
         address.agrees_to_terms
         or not address.uses_authority

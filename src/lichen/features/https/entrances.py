@@ -1,7 +1,12 @@
 """Where the connections of sites arrive: a port of this computer, or a name that a room lends.
 
-Sites can share a port. The TLS greeting says which one a visitor wants, and whether the visitor is
-an authority that checks the name. Behind a proxy, the ``Host`` of each request says it.
+Such a place is an *entrance*. A room is a relay server, which forwards the TLS connections for a
+lent name without decrypting them. A peer can have several sites, such as one for hosted members and
+one for the owner's devices. Each ``website.Site`` registers with ``Entrances.serve``.
+
+Sites can share a port. The TLS greeting (ClientHello) says which one a visitor wants, and whether
+the visitor is a certificate authority that checks the name. Behind a reverse proxy there is no TLS,
+and the ``Host`` of each request says it.
 """
 
 import errno
@@ -34,6 +39,8 @@ from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 from lichen.words import N_, words_for_browser
 
+# A plain GET whose ``Host`` has a port. No part can hold a line break, so the parts are safe to put
+# into a ``location`` header.
 _match_request = re.compile(
     r"GET (?P<path>/[!-~]*) HTTP/1\.1\r\n(?:[^\r\n]+\r\n)*?"
     r"host: (?P<name>[a-z0-9.-]+)(?P<port>:[0-9]+)\r\n",
@@ -51,11 +58,11 @@ class Port(NamedTuple):
 
 
 class VirtualHost(NamedTuple):
-    """What answers under one name."""
+    """The site that answers under one host name."""
 
     app: ASGIApp
     http: HttpServer
-    """Serves ``app`` on the TLS connections for this name."""
+    """Serves ``app`` on the TLS connections for this name. Behind a proxy it is unused."""
     certificate: SiteCertificate
 
 
@@ -65,7 +72,9 @@ class _Entrance:
     def __init__(self, *, is_plain: bool) -> None:
         self.hosts: dict[str, VirtualHost] = {}
         self.stack = AsyncExitStack()
+        """Closes everything that belongs to the entrance."""
         if is_plain:
+            # A proxy can send requests for several sites on one connection, so they share a server.
             http = HttpServer(self._route, trusts_proxy=True, idle_s_max=limits.SITE_IDLE_S_MAX)
             self.stack.push_async_callback(http.aclose)
             self.pool = ConnectionPool(partial(http.serve, context=None), is_proxied=True)
@@ -79,29 +88,35 @@ class _Entrance:
         if host := self.hosts.get(plain_host(headers.get("host", "")).partition(":")[0]):
             await host.app(scope, receive, send)
             return
-        words = words_for_browser(headers.get("accept-language", ""))
-        text = words.gettext("Lichen does not answer at this address. Ask for the present one.")
+        translator = words_for_browser(headers.get("accept-language", ""))
+        text = translator.gettext(
+            "Lichen does not answer at this address. Ask for the present one."
+        )
         await PlainTextResponse(f"{text}\n", HTTPStatus.FORBIDDEN, HEADERS)(scope, receive, send)
 
     async def _serve(self, connection: Connection) -> None:
+        """Serve a connection with the certificate of the site that its TLS greeting names."""
         with suppress(OSError):
             try:
                 greeting = await peek_greeting(connection.socket)
-            except ValueError:
+            except ValueError:  # no TLS greeting
                 self._redirect_to_https(connection.socket)
                 return
-            # Browsers send no name for an IP address.
+            # Browsers send no name for an IP address, so a site at an IP address gets those.
             host = self.hosts.get(greeting.name or next(filter(is_ip, self.hosts), ""))
             if host and (context := host.certificate.context_for(greeting.protocols)):
                 await host.http.serve(connection, context)
             else:
-                connection.socket.send(UNRECOGNIZED_NAME)
+                connection.socket.send(UNRECOGNIZED_NAME)  # a TLS alert, which needs no certificate
 
     def _redirect_to_https(self, sock: socket.socket) -> None:
-        """Answer plain HTTP, which browsers use if an address with a port is typed in short."""
-        asked = _match_request(sock.recv(GREETING_BYTES_MAX).decode("latin-1"))
-        if asked and asked["name"].lower() in self.hosts:
-            location = f"https://{asked['name']}{asked['port']}{asked['path']}"
+        """Redirect a plain HTTP request for one of the sites to HTTPS, and ignore anything else.
+
+        Browsers use plain HTTP if an address with a port is typed without ``https://``.
+        """
+        request = _match_request(sock.recv(GREETING_BYTES_MAX).decode("latin-1"))
+        if request and request["name"].lower() in self.hosts:
+            location = f"https://{request['name']}{request['port']}{request['path']}"
             head = f"HTTP/1.1 307 \r\nlocation: {location}\r\ncontent-length: 0\r\n\r\n"
             sock.send(head.encode())
 
@@ -118,12 +133,15 @@ class Entrances(Part):
     async def serve(
         self, place: Port | LentName, name: str, host: VirtualHost
     ) -> AsyncIterator[None]:
-        """Answer under a name until the block ends. Raises ApiError."""
-        # Not even on another port: browsers would send it the cookies of both.
-        if any(name in each.hosts for each in self._open.values()):
-            words = N_("Another site of this peer has the name {host}.", host=name)
-            raise ApiError("usage", words, N_("Members and your own devices need different names."))
-        entrance = self._open[place] = self._open.get(place) or self._make(place)
+        """Let a site answer under ``name`` at ``place`` until the block ends. Raises ApiError."""
+        # Two sites must not share a name, even on different ports: cookies ignore the port, so
+        # browsers would send each site the cookies of both.
+        if any(name in entrance_in_use.hosts for entrance_in_use in self._open.values()):
+            message = N_("Another site of this peer has the name {host}.", host=name)
+            raise ApiError(
+                "usage", message, N_("Members and your own devices need different names.")
+            )
+        entrance = self._open[place] = self._open.get(place) or self._open_entrance(place)
         entrance.hosts[name] = host
         async with aclosing(host.http):
             try:
@@ -133,7 +151,7 @@ class Entrances(Part):
                 if not entrance.hosts:
                     await self._open.pop(place).stack.aclose()
 
-    def _make(self, place: Port | LentName) -> _Entrance:
+    def _open_entrance(self, place: Port | LentName) -> _Entrance:
         if isinstance(place, LentName):
             entrance = _Entrance(is_plain=False)
             names = LentNames.of(self._service)
@@ -143,6 +161,8 @@ class Entrances(Part):
         entrance = _Entrance(is_plain=place.is_plain)
         listener = entrance.stack.enter_context(_listen(place))
         loops = Loops(self._loops)
+        # At the limit, a new connection displaces a stranger's and does not queue. So somebody who
+        # is signed in does not wait behind a flood.
         accept = partial(accept_all, listener, entrance.pool, queues=False)
         loops.start("site-listener", N_("Access from phones"), accept)
         entrance.stack.push_async_callback(loops.close)
@@ -150,16 +170,19 @@ class Entrances(Part):
 
 
 def _listen(port: Port) -> socket.socket:
-    """Listen on a port. Raises ApiError, whose remedy respects that browsers need port 443."""
+    """Listen on a port. Raises ApiError.
+
+    Browsers and authorities expect port 443, so the hints say how to keep that port.
+    """
     try:
         return listen(port.interface, port.number, "--listen-port")
     except ApiError as error:
-        number = getattr(error.__cause__, "errno", None)
-        if number == errno.EACCES:
+        error_number = getattr(error.__cause__, "errno", None)
+        if error_number == errno.EACCES:
             error.hint = N_(
                 "Give Lichen the capability CAP_NET_BIND_SERVICE, or forward port 443 to a higher "
                 "--listen-port. A name from a room needs no port."
             )
-        elif number == errno.EADDRINUSE and not port.is_plain:
+        elif error_number == errno.EADDRINUSE and not port.is_plain:
             error.hint = N_("If a web server has this port, use it with --behind-proxy.")
         raise

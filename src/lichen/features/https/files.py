@@ -1,4 +1,4 @@
-"""The files in the folder of a site: settings, keys and certificates."""
+"""Reads and writes the files in the folder of a public site: settings, keys and certificates."""
 
 from pathlib import Path
 from typing import NamedTuple
@@ -19,7 +19,7 @@ class Validity(NamedTuple):
 
     @property
     def renewal_s(self) -> float:
-        """Return when a third of the lifetime is left."""
+        """Return the default time to renew, when a third of the lifetime is left."""
         return self.expires_s - (self.expires_s - self.begins_s) / 3
 
 
@@ -28,22 +28,25 @@ def read_validity(file: Path) -> Validity | None:
     from cryptography import x509  # noqa: PLC0415 (slow)
 
     try:
-        found = x509.load_pem_x509_certificate(file.read_bytes())
+        certificate = x509.load_pem_x509_certificate(file.read_bytes())
     except OSError, ValueError:
         return None
-    return Validity(found.not_valid_before_utc.timestamp(), found.not_valid_after_utc.timestamp())
+    return Validity(
+        certificate.not_valid_before_utc.timestamp(), certificate.not_valid_after_utc.timestamp()
+    )
 
 
 def is_for_another_name(file: Path, host: str) -> bool:
     """Return whether the first certificate in a PEM file is readable, and does not cover a host.
 
-    As in browsers, only the alternative names count, and ``*`` stands for one label (RFC 9525).
+    As in browsers, only the alternative names count, so a certificate without any covers no host.
+    ``*`` stands for one label (RFC 9525). An unreadable file is reported when it is loaded.
     """
     from cryptography import x509  # noqa: PLC0415 (slow)
 
     try:
-        found = x509.load_pem_x509_certificate(file.read_bytes())
-        names = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        certificate = x509.load_pem_x509_certificate(file.read_bytes())
+        names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return True
     except OSError, ValueError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType:

@@ -1,4 +1,13 @@
-"""Names that rooms lend to this peer, and the connections to them; see ``feed.lent_names``."""
+"""Names that rooms lend to this peer, and the connections to them; see ``feed.lent_names``.
+
+A room is a relay server. It can lend a member a name under its domain, such as
+``ana.room.example``, whose first part is the *label*. A peer at home thus has a public site without
+opening a port. ``website.py`` borrows and saves the name, and ``entrances.py`` listens to it.
+
+The peer keeps a stream open on its connection to the room, the *carrier*. For each browser that
+connects to the name, the room sends a *ticket* with a secret. The peer dials the room again and
+sends that secret, and the room joins the two connections. TLS ends here, not at the room.
+"""
 
 import asyncio
 import socket
@@ -28,9 +37,9 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
-DIALS_MAX = 384  # at once for one name: as many tickets as a room keeps open
-RETRY_S = 30.0  # after a refusal: the room's operator may have admitted us again
-PAUSE_S = 0.2  # between two requests for tickets, whatever ended the first
+DIALS_MAX = 384  # dials at once for one name: as many tickets as a room keeps open
+RETRY_S = 30.0  # after the room has ended a stream: its operator may have admitted us again
+PAUSE_S = 0.2  # between two streams of tickets, whatever ended the first
 
 Accept = Callable[[socket.socket, str], None]
 """Takes over a non-blocking socket whose next bytes are a TLS greeting, with the visitor's IP."""
@@ -59,6 +68,7 @@ _REFUSALS: dict[str, tuple[str, str, str]] = {
         N_("Use a name that you already have, or ask the room's operator."),
     ),
 }
+"""The slug, message and hint of the ApiError for each refusal of a room."""
 
 
 class LentName(msgspec.Struct, frozen=True):
@@ -78,11 +88,12 @@ class LentNames(Part):
         self._listeners: dict[LentName, _Listener] = {}
 
     async def borrow(self, room: str, label: str) -> LentName:
-        """Borrow a name for good, or confirm an own one. Raises ApiError.
+        """Borrow a name for good, or confirm one that this peer has. Raises ApiError.
 
         An empty ``room`` means the joined room that lends names.
         """
-        label, rooms = label.strip().lower(), self._service.rooms
+        label = label.strip().lower()
+        rooms = self._service.rooms
         if not is_label(label):
             raise ApiError(*_REFUSALS[Refusal.INVALID])
         lender = rooms.find(room) if room else await self._find_lender()
@@ -98,10 +109,12 @@ class LentNames(Part):
         return _parse_answer(lender.id, label, answer)
 
     async def _lends(self, room: JoinedRoom) -> bool:
+        """Connect to a room, and return whether it lends names. Raises ApiError."""
         await self._service.rooms.enter(room)
         return FEATURE in (self._context.shell.core.room(room.id).metadata.features or ())
 
     async def _find_lender(self) -> JoinedRoom:
+        """Return the only joined room that lends names. Raises ApiError for none or several."""
         joined = list(self._service.rooms.joined.values())
         answers = await asyncio.gather(*map(self._lends, joined), return_exceptions=True)
         lenders = [room for room, answer in zip(joined, answers, strict=True) if answer is True]
@@ -111,7 +124,7 @@ class LentNames(Part):
         if lenders:
             return lenders[0]
         for answer in answers:
-            if isinstance(answer, BaseException):  # the room that is away may be the one
+            if isinstance(answer, BaseException):  # a room that cannot be reached may be the lender
                 raise answer
         hint = _ASK_TO_LEND if joined else N_("Join the room first, with an invite.")
         raise ApiError("not-found", N_("You are in no room that lends names."), hint)
@@ -134,12 +147,13 @@ class LentNames(Part):
 
     async def close(self) -> None:
         """Take no more connections."""
-        tasks = [task for each in self._listeners.values() for task in each.cancel()]
+        tasks = [task for listener in self._listeners.values() for task in listener.cancel()]
         self._listeners.clear()
         await asyncio.gather(*tasks, return_exceptions=True)
 
 
 def _parse_answer(room: FeedId, label: str, answer: object) -> LentName:
+    """Return the name in a room's answer. Raises ApiError unless it begins with the label."""
     with suppress(msgspec.ValidationError):
         loan = msgspec.convert(answer, Loan)
         if loan.host.startswith(f"{label}.") and is_host(loan.host):
@@ -179,12 +193,14 @@ class _Listener:
             await asyncio.sleep(PAUSE_S)
 
     async def _listen(self) -> None:
+        """Take the tickets of one stream until it ends, and then wait before the next one."""
         service = self._service
         name = self._name
         is_over = asyncio.Event()
         loan = msgspec.to_builtins(Loan(name.host, name.port))
         call = service.shell.relays.open(name.room, SERVE, CallKind.SOURCE, loan)
 
+        # Any event but items ends the stream.
         def on_event(event: MuxrpcEvent | None) -> None:
             if isinstance(event, ItemsReceived):
                 for item in event.items:
@@ -200,9 +216,15 @@ class _Listener:
         finally:
             self.is_reachable = False
             call.drop()
+        # If the connection is still there, the room has refused, and asking again at once would not
+        # help. After a lost connection there is no need to wait.
         await wait_at_most(RETRY_S, service.hub.until(lambda: call.carrier.is_lost))
 
     def _take(self, item: bytes, carrier: Link) -> None:
+        """Handle an item of the stream: first ``SERVING``, then tickets.
+
+        A ticket beyond ``DIALS_MAX`` is dropped.
+        """
         if item == SERVING:
             self.is_reachable = True
         elif self.is_reachable and len(self._dials) < DIALS_MAX:
@@ -211,10 +233,14 @@ class _Listener:
             task.add_done_callback(self._dials.discard)
 
     async def _dial(self, item: bytes, carrier: Link) -> None:
+        """Dial the room with a ticket's secret, and pass the socket on.
+
+        A failure is only logged.
+        """
         with ExitStack() as unless_accepted:
             try:
                 ticket = msgspec.json.decode(item, type=Ticket)
-                targets = await self._service.route.find(*self._place_of_room(carrier))
+                targets = await self._service.route.find(*self._room_host_and_port(carrier))
                 sock = unless_accepted.enter_context(await open_any(targets))
                 await asyncio.get_running_loop().sock_sendall(sock, ticket.secret)
             except (OSError, ValueError, RecursionError, ApiError) as error:
@@ -223,10 +249,13 @@ class _Listener:
             self.accept(sock, ticket.ip)
             unless_accepted.pop_all()
 
-    def _place_of_room(self, carrier: Link) -> tuple[str, int]:
-        """Return where the room was dialled. It cannot direct this peer anywhere else."""
+    def _room_host_and_port(self, carrier: Link) -> tuple[str, int]:
+        """Return the host and port at which this peer dials the room.
+
+        A ticket names no address, so the room cannot direct this peer anywhere else.
+        """
         address = parse_net_address(self._service.rooms.find(self._name.room).address)
         is_direct = carrier.is_client and self._service.route.proxy_for(address.host) is None
-        if is_direct and carrier.host:  # needs no look-up, and is known to work
+        if is_direct and carrier.host:  # the carrier's IP needs no look-up, and is known to work
             return carrier.host, carrier.transport.get_extra_info("peername")[1]
         return address.host, address.port

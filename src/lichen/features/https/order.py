@@ -1,7 +1,12 @@
-"""Orders one certificate by ACME (RFC 8555). This needs the extra ``hosting``.
+"""Orders one certificate by ACME (RFC 8555). This needs the optional extra ``hosting``.
+
+``certificate.py`` decides when to order, and saves the result. An order signs in to the certificate
+authority, proves that this computer answers at the name, and fetches the certificate for a new key.
+The ``acme`` library blocks, so all this runs in a thread.
 
 The authority checks the name by TLS-ALPN-01 (RFC 8737): it connects to port 443, and expects a
-certificate that holds the digest of its token. The ``acme`` library lacks that kind of challenge.
+self-signed certificate that holds the digest of its token. The library lacks that kind of
+challenge, so it is registered here.
 """
 
 import asyncio
@@ -32,11 +37,13 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 DETAIL_CHARACTERS_MAX = 400
-_ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")
+"""How much of an authority's explanation is shown."""
+_ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")  # the extension with the digest
 _DIGEST_PREFIX = b"\x04\x20"  # in DER, a string of 32 bytes
 _LATER = N_("Check your network connection, or try again later.")
 
 Present = Callable[[ssl.SSLContext], None]
+"""Takes the TLS context that the site must show the authority. It is called in the thread."""
 
 
 class _AlpnResponse(challenges.KeyAuthorizationChallengeResponse):
@@ -60,6 +67,7 @@ class _Client(client.ClientV2):
     """Adds ``replaces`` (RFC 9773) to an order, for which the library has no argument."""
 
     replaces = ""
+    """The id of the certificate that the order replaces; empty for none."""
 
     def _post(self, *args: Any, **options: Any) -> requests.Response:
         url, body = args
@@ -68,14 +76,15 @@ class _Client(client.ClientV2):
             try:
                 return super()._post(url, replacing, **options)
             except (errors.ConflictError, messages.Error) as error:
-                # An interrupted order may have replaced it, or its account may be lost.
+                # Order again without ``replaces``: an interrupted order may have replaced that
+                # certificate already, or the account that ordered it may be lost.
                 if isinstance(error, messages.Error) and error.code == "rateLimited":
                     raise
         return super()._post(url, body, **options)
 
 
 class Order:
-    """One attempt. ``present`` is given the TLS context with which to answer the challenge."""
+    """One attempt to get a certificate for ``host``. ``folder`` keeps the account's key."""
 
     def __init__(
         self, http: HttpClient, folder: Path, address: SiteAddress, host: str, present: Present
@@ -88,7 +97,7 @@ class Order:
 
     @property
     def wait_s(self) -> float:
-        """Return how long the authority has asked us to wait."""
+        """Return the ``Retry-After`` of the authority's last answer, in seconds."""
         return self._adapter.wait_s
 
     async def run(self, replaces: str = "") -> bytes:
@@ -96,32 +105,36 @@ class Order:
 
         ``replaces`` is the id of the present certificate, which may exempt the order from limits.
         """
+        # A thread cannot be cancelled. Closing the adapter makes its next or running request fail.
         with closing(self._adapter):
             return await asyncio.to_thread(self._run, replaces)
 
     def _run(self, replaces: str) -> bytes:
+        """Order, and turn the errors of the library and the HTTP client into fitting ApiErrors."""
         try:
             return self._order(replaces)
         except FAULTS as error:
             raise self._explain(error) from None
         except ApiError as error:
-            if error.slug == "usage":
+            if error.slug == "usage":  # the HTTP client has refused a URL
                 raise no_authority(self._address.authority) from error
             if error.slug != "unreachable":
                 raise
-            words = N_("The certificate authority cannot be reached. {why}", why=error.message)
-            raise ApiError(error.slug, words, _LATER) from error
+            message = N_("The certificate authority cannot be reached. {why}", why=error.message)
+            raise ApiError(error.slug, message, _LATER) from error
 
     def _order(self, replaces: str) -> bytes:
         account = _account_key(self._folder / "account.pem")
         key = _new_key()
         acme = self._sign_in(account)
+        # Only an authority that supports RFC 9773 knows ``replaces``.
         if "renewalInfo" in acme.directory.to_partial_json():
             acme.replaces = replaces
         order = acme.new_order(crypto_util.make_csr(_encode_key(key), [self._host]))
         for authorization in order.authorizations:
+            # An authorization that is still valid from an earlier order needs no challenge.
             if authorization.body.status == messages.STATUS_PENDING:
-                self._answer(acme, authorization.body, account)
+                self._answer_challenge(acme, authorization.body, account)
         chain = x509.load_pem_x509_certificates(
             acme.poll_and_finalize(order).fullchain_pem.encode()
         )
@@ -130,6 +143,7 @@ class Order:
         return _encode_pair(chain, key)
 
     def _sign_in(self, account: JWK) -> _Client:
+        """Return a client for the account with this key, which is created if it is new."""
         network = Network(account, self._adapter)
         directory = client.ClientV2.get_directory(self._address.authority, network)
         acme = _Client(directory, network)
@@ -138,12 +152,16 @@ class Order:
         )
         try:
             acme.new_account(registration)
-        except errors.ConflictError as known:
-            network.account = messages.RegistrationResource(uri=known.location, body=registration)
+        except errors.ConflictError as existing:  # the library's way to report a known key
+            network.account = messages.RegistrationResource(
+                uri=existing.location, body=registration
+            )
         return acme
 
-    def _answer(self, acme: client.ClientV2, asked: messages.Authorization, account: JWK) -> None:
-        for body in asked.challenges:
+    def _answer_challenge(
+        self, acme: client.ClientV2, authorization: messages.Authorization, account: JWK
+    ) -> None:
+        for body in authorization.challenges:
             if isinstance(body.chall, _AlpnChallenge):
                 response, digest = body.chall.response_and_validation(account)
                 self._present(
@@ -154,21 +172,32 @@ class Order:
         raise ApiError("refused", N_("This certificate authority does not offer TLS-ALPN-01."))
 
     def _explain(self, error: Exception) -> ApiError:
+        """Return the ApiError for an error of the library."""
         if isinstance(error, errors.ValidationError):
             failed = next(
-                each.error for each in error.failed_authzrs[0].body.challenges if each.error
+                challenge.error
+                for challenge in error.failed_authzrs[0].body.challenges
+                if challenge.error
             )
-            return _refusal(failed) if failed.code == "caa" else self._not_here(failed)
+            # "caa": a DNS record forbids this authority, so checking ports would not help.
+            return (
+                _refusal_error(failed) if failed.code == "caa" else self._failed_check_error(failed)
+            )
         if isinstance(error, errors.IssuanceError):
-            return _refusal(error.error)
+            return _refusal_error(error.error)
+        # These two codes are passing faults of the authority, and no refusal of this order.
         if isinstance(error, messages.Error) and error.code not in {"serverInternal", "badNonce"}:
-            return _refusal(error)
-        words = N_(
+            return _refusal_error(error)
+        message = N_(
             "The certificate authority at {url} gave no usable answer.", url=self._address.authority
         )
-        return ApiError("unreachable", words, _LATER)
+        return ApiError("unreachable", message, _LATER)
 
-    def _not_here(self, error: messages.Error) -> ApiError:
+    def _failed_check_error(self, error: messages.Error) -> ApiError:
+        """Return the error for a check that did not reach this computer.
+
+        With ``address.name``, a room (a relay server) lends the name, and owns its DNS and port.
+        """
         return ApiError(
             "unreachable",
             N_(
@@ -182,10 +211,10 @@ class Order:
         )
 
 
-def _refusal(error: messages.Error) -> ApiError:
-    words = N_("The certificate authority refused: {reason}.", reason=_detail(error))
+def _refusal_error(error: messages.Error) -> ApiError:
+    message = N_("The certificate authority refused: {reason}.", reason=_detail(error))
     slug = "limit" if error.code == "rateLimited" else "refused"
-    return ApiError(slug, words, N_("Correct that, or choose another name or authority."))
+    return ApiError(slug, message, N_("Correct that, or choose another name or authority."))
 
 
 def _detail(error: messages.Error) -> str:
@@ -202,12 +231,15 @@ def _encode_key(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 
 def _encode_pair(chain: list[x509.Certificate], key: ec.EllipticCurvePrivateKey) -> bytes:
-    certificates = (each.public_bytes(serialization.Encoding.PEM) for each in chain)
+    certificates = (certificate.public_bytes(serialization.Encoding.PEM) for certificate in chain)
     return b"".join([*certificates, _encode_key(key)])
 
 
 def _account_key(file: Path) -> JWK:
-    """Return the saved key, or make one: a lost account costs nothing. Raises ApiError."""
+    """Return the account's saved key, or make one: a lost account costs nothing.
+
+    Raises ApiError if a new key cannot be saved.
+    """
     with suppress(OSError, ValueError):
         return JWKEC(key=serialization.load_pem_private_key(file.read_bytes(), None))
     key = _new_key()
@@ -216,7 +248,10 @@ def _account_key(file: Path) -> JWK:
 
 
 def _challenge_context(scratch: Path, host: str, digest: bytes) -> ssl.SSLContext:
-    """Return the context that answers a challenge. ``ssl`` reads keys only from files."""
+    """Return the TLS context that answers a challenge.
+
+    ``ssl`` reads keys only from files, so the certificate is briefly saved at ``scratch``.
+    """
     key = _new_key()
     now = datetime.now(UTC)
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "Lichen")])
@@ -224,8 +259,10 @@ def _challenge_context(scratch: Path, host: str, digest: bytes) -> ssl.SSLContex
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())
         .not_valid_before(now - timedelta(days=1))
         .not_valid_after(now + timedelta(days=1))
-        .add_extension(x509.SubjectAlternativeName([x509.DNSName(host)]), False)
-        .add_extension(x509.UnrecognizedExtension(_ACME_IDENTIFIER, _DIGEST_PREFIX + digest), True)
+        .add_extension(x509.SubjectAlternativeName([x509.DNSName(host)]), critical=False)
+        .add_extension(
+            x509.UnrecognizedExtension(_ACME_IDENTIFIER, _DIGEST_PREFIX + digest), critical=True
+        )
         .sign(key, hashes.SHA256())
     )
     save(scratch, _encode_pair([certificate], key))

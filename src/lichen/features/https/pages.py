@@ -1,4 +1,8 @@
-"""Reads the form whose fields are in ``web/https/form.html``."""
+"""Reads the address of a public site from the form fields of ``web/https/form.html``.
+
+The pages of ``hosting`` and ``devices`` include these fields. They give the owner's ``domain``, or
+a ``name`` to borrow from a ``room`` (a relay server). ``Website.configure`` checks the result.
+"""
 
 from msgspec.structs import replace
 
@@ -7,14 +11,18 @@ from lichen.node.interface.page import Visit
 
 
 def read_site_form(visit: Visit, saved: SiteAddress | None = None) -> SiteAddress:
-    """Return the address in a form. What only commands can set is taken from ``saved``."""
+    """Return the address in a form. What only commands can set is taken from ``saved``.
+
+    That is the port, interface, proxy, certificate files, authority and email.
+    """
     saved = saved or SiteAddress()
     domain, name, room = (
-        visit.form.get(f"site-{each}", "").strip() for each in ("domain", "name", "room")
+        visit.form.get(f"site-{field}", "").strip() for field in ("domain", "name", "room")
     )
-    if name and not saved.name:  # the others are settings of a domain
+    if name and not saved.name:
+        # A lent name takes no port, interface or proxy, and a domain's certificate does not fit it.
         saved = SiteAddress(authority=saved.authority, email=saved.email)
-    elif (domain, name) != (saved.domain, saved.name):  # the files are for the old name
+    elif (domain, name) != (saved.domain, saved.name):  # the certificate is for the old name
         saved = replace(saved, certificate="", key="")
     return replace(
         saved,

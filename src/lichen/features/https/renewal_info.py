@@ -1,7 +1,11 @@
-"""Asks an authority when to renew a certificate (ARI, RFC 9773). This needs the extra ``hosting``.
+"""Asks a certificate authority when to renew (ACME Renewal Information, or ARI; RFC 9773).
 
-``ClientV2.renewal_time`` of the ``acme`` library is not used. It hides the window and draws a new
-moment each time, so that repeated checks would favour the window's beginning.
+The authority suggests a window of time, which is early if it is about to revoke the certificate.
+``certificate.py`` asks twice a day, and has a default if there is no answer. This needs the
+optional extra ``hosting``, whose ``acme`` library blocks, and so runs in a thread.
+
+The library's ``ClientV2.renewal_time`` is not used. It hides the window and draws a new moment each
+time, so that repeated checks would favour the window's beginning.
 """
 
 import asyncio
@@ -27,7 +31,7 @@ class RenewalQuery:
 
     @property
     def wait_s(self) -> float:
-        """Return how long the authority has asked us to wait."""
+        """Return the ``Retry-After`` of the authority's last answer, in seconds."""
         return self._adapter.wait_s
 
     async def run(self) -> float | None:
@@ -35,26 +39,28 @@ class RenewalQuery:
 
         Raises ApiError if the authority cannot be reached.
         """
+        # A thread cannot be cancelled. Closing the adapter makes its next or running request fail.
         with closing(self._adapter):
             return await asyncio.to_thread(self._run)
 
     def _run(self) -> float | None:
-        if not (certificate := read_certificate_id(self._file)):
+        if not (certificate_id := read_certificate_id(self._file)):
             return None
-        network = Network(None, self._adapter)
+        network = Network(None, self._adapter)  # the query needs no account
         try:
             base = client.ClientV2.get_directory(self._authority, network)["renewalInfo"]
-            answer = network.get(f"{base.rstrip('/')}/{certificate}").json()
+            answer = network.get(f"{base.rstrip('/')}/{certificate_id}").json()
             window = messages.RenewalInfo.from_json(answer).suggested_window
-            return choose_moment(certificate, window.start.timestamp(), window.end.timestamp())
-        except (*FAULTS, OverflowError, RecursionError):
+            return choose_moment(certificate_id, window.start.timestamp(), window.end.timestamp())
+        except (*FAULTS, OverflowError, RecursionError):  # no "renewalInfo", or a malformed answer
             return None
 
 
 def choose_moment(certificate_id: str, start_s: float, end_s: float) -> float | None:
-    """Return a moment in a window, or None if that is empty.
+    """Return a moment in a window, or None if the window is empty.
 
-    Its place depends on the certificate's serial number, so it is random but stays the same.
+    A hash of the certificate's id chooses it. So the renewals of different certificates are spread
+    over the window, while each query about one certificate gives the same moment.
     """
     if end_s <= start_s:
         return None
@@ -63,13 +69,19 @@ def choose_moment(certificate_id: str, start_s: float, end_s: float) -> float | 
 
 
 def read_certificate_id(file: Path) -> str:
-    """Return the name that ARI has for the first certificate in a PEM file, or ""."""
+    """Return the ARI id of the first certificate in a PEM file; "" if it is unreadable or has none.
+
+    The id is the issuer's key identifier and the serial number, in base64url, joined by a dot.
+    """
     try:
-        found = x509.load_pem_x509_certificate(file.read_bytes())
-        issuer = found.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
+        certificate = x509.load_pem_x509_certificate(file.read_bytes())
+        issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
     except OSError, ValueError, x509.ExtensionNotFound, x509.DuplicateExtension:
         return ""
     if issuer.key_identifier is None:
         return ""
-    serial = found.serial_number.to_bytes(found.serial_number.bit_length() // 8 + 1, signed=True)
+    # The bytes as in DER, which puts a zero byte before a number whose highest bit is set.
+    serial = certificate.serial_number.to_bytes(
+        certificate.serial_number.bit_length() // 8 + 1, signed=True
+    )
     return b".".join([b64encode(issuer.key_identifier), b64encode(serial)]).decode()

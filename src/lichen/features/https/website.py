@@ -1,6 +1,14 @@
 """A public HTTPS site that keeps itself open and its certificate fresh.
 
-A problem with it never stops the peer: it is reported, and the site tries again.
+The features ``hosting`` and ``devices`` give a ``Website`` their ASGI application. It saves the
+owner's address, and has one ``Site`` for the present settings. A change of address tries a new
+``Site``, and returns to the old one if that fails.
+
+An address is the owner's domain, or a name that a room (a relay server) lends and forwards. The
+certificate is the owner's or is ordered from an authority; behind a reverse proxy there is none. A
+site listens before it has a certificate, since the authority checks the name by connecting.
+
+A problem with a site never stops the peer: it is reported, and the site tries again.
 """
 
 import asyncio
@@ -31,9 +39,9 @@ from lichen.web.listeners import HttpServer
 from lichen.words import N_
 
 CHECK_S = 30.0
-"""Between attempts to open the site, and checks of its certificate."""
+"""The pause between attempts to open the site, and between checks of its certificate."""
 ROOM_S_MAX = 10.0
-"""For a room to begin forwarding, before it is asked why it does not."""
+"""How long a room gets to begin forwarding, before it is asked why it does not."""
 ROOM_POLL_S = 0.1
 
 
@@ -44,6 +52,7 @@ class SiteSettings(msgspec.Struct, frozen=True):
     host: str
     port: int
     lent: LentName | None = None
+    """The borrowed name; None for the owner's domain."""
 
     @property
     def origin(self) -> str:
@@ -57,19 +66,21 @@ class Site:
     def __init__(
         self, service: Service, folder: Path, settings: SiteSettings, foreign_form: str = ""
     ) -> None:
-        """See ``SiteGuard`` for ``foreign_form``."""
+        """``foreign_form`` is a path that accepts forms from other origins; see ``SiteGuard``."""
         self.settings = settings
         self.certificate = SiteCertificate(
             service.http_client, folder, settings.address, settings.host
         )
         self.error: ApiError | None = None
+        """Why the last check failed; None after a success."""
         self._service = service
         self._foreign_form = foreign_form
         self._stack: AsyncExitStack | None = None
+        """Closing it stops the listening. None while the site does not listen."""
 
     @property
     def is_reachable(self) -> bool:
-        """Whether its room, if it has one, forwards visitors."""
+        """Whether the room forwards visitors to a lent name. True for a domain."""
         lent = self.settings.lent
         return lent is None or LentNames.of(self._service).is_reachable(lent)
 
@@ -92,12 +103,16 @@ class Site:
             stack = AsyncExitStack()
             entrances = Entrances.of(self._service)
             await stack.enter_async_context(
-                entrances.serve(self._place(), self.settings.host, host)
+                entrances.serve(self._entrance(), self.settings.host, host)
             )
             self._stack = stack
 
     async def complete(self, *, is_asked: bool) -> None:
-        """Wait for the room, and order a certificate if one is due. Raises ApiError."""
+        """After ``open``: wait for the room, and order a certificate if due. Raises ApiError.
+
+        ``is_asked``: the owner has just set the address, so Lichen's pause after failures is
+        skipped.
+        """
         if self.settings.lent is not None:
             await self._wait_for_room(self.settings.lent)
         await self.certificate.ask_authority()
@@ -109,14 +124,17 @@ class Site:
             if self.is_reachable:
                 return
             await asyncio.sleep(ROOM_POLL_S)
+        # Borrowing the name again raises the room's reason, or shows that its domain or port has
+        # changed.
         current = await LentNames.of(self._service).borrow(lent.room, self.settings.address.name)
         if current != lent:
-            words = N_("The room has a new address.")
-            raise ApiError("unreachable", words, N_("Set the address again."))
+            message = N_("The room has a new address.")
+            raise ApiError("unreachable", message, N_("Set the address again."))
         if not self.is_reachable:
             raise _not_forwarded(lent.host)
 
-    def _place(self) -> Port | LentName:
+    def _entrance(self) -> Port | LentName:
+        """Return where the site's connections arrive."""
         address = self.settings.address
         if address.is_proxied:
             return Port(LOOPBACK, address.port, is_plain=True)
@@ -137,7 +155,10 @@ class Site:
 
 
 class Website:
-    """A site whose settings and keys are in ``folder``. ``make_app`` is given its origin."""
+    """A site whose settings and keys are in ``folder``.
+
+    ``make_app`` takes the site's origin, and returns the application to serve there.
+    """
 
     def __init__(
         self,
@@ -148,7 +169,10 @@ class Website:
         name: str = "site",
         foreign_form: str = "",
     ) -> None:
-        """Sites with different names share a folder. See ``SiteGuard`` for ``foreign_form``."""
+        """``name`` names the settings file, so that sites can share a folder and its certificates.
+
+        ``foreign_form`` is a path that accepts forms from other origins; see ``SiteGuard``.
+        """
         self._service = service
         self._folder = folder
         self._make_app = make_app
@@ -158,6 +182,7 @@ class Website:
         self._site = Site(service, folder, saved, foreign_form) if saved else None
         self._loops = Loops(service.context.loops)
         self._change: asyncio.Task[None] | None = None
+        """The latest change of address. It is a task so that ``aclose`` can cancel it."""
         self._lock = asyncio.Lock()
 
     @property
@@ -167,7 +192,7 @@ class Website:
 
     @property
     def host(self) -> str:
-        """Return the host name of the origin."""
+        """Return the host name of the origin, or "" if the site is not configured."""
         return self._site.settings.host if self._site else ""
 
     @property
@@ -187,21 +212,24 @@ class Website:
 
     @property
     def problem(self) -> ApiError | None:
-        """Return why the site is not open, or what is wrong with its certificate."""
+        """Return why the site is not open, or what is wrong with its certificate; else None."""
         site = self._site
-        if site is None:
-            words = N_("The settings in {path} cannot be read.", path=self._file)
+        if site is None:  # not configured, unless there is a file that could not be read
+            message = N_("The settings in {path} cannot be read.", path=self._file)
             is_damaged = os.path.lexists(self._file)
-            return ApiError("damaged", words, N_("Set the address again.")) if is_damaged else None
+            return (
+                ApiError("damaged", message, N_("Set the address again.")) if is_damaged else None
+            )
         if not site.is_reachable:
             return site.error or _not_forwarded(site.settings.host)
         if site.certificate.is_valid or not self.address.uses_authority:
             return site.error or site.certificate.name_error
+        # A certificate has to be ordered, and there is none yet, or it has expired.
         error = site.error or not_renewed()
         if site.certificate.validity is None:
             return error
-        words = N_("The certificate has expired, so browsers warn. {why}", why=error.message)
-        return ApiError(error.slug, words, error.hint)
+        message = N_("The certificate has expired, so browsers warn. {why}", why=error.message)
+        return ApiError(error.slug, message, error.hint)
 
     def status(self) -> SiteStatus:
         """Return the state of the site."""
@@ -209,7 +237,10 @@ class Website:
         return site_status(self.origin, self.is_open, self.problem, validity)
 
     def copy_settings(self, name: str) -> None:
-        """Save the settings, if there are any, for a site with another name. Raises ApiError."""
+        """Save the settings, if there are any, for a ``Website`` called ``name``. Raises ApiError.
+
+        A host thus keeps its former address open after a change.
+        """
         if self._site is not None:
             save_json(self._folder / f"{name}.json", self._site.settings)
 
@@ -226,11 +257,11 @@ class Website:
             try:
                 await change
             except asyncio.CancelledError:
-                if self._change is None:
+                if self._change is None:  # ``aclose`` has cancelled the change, not the caller
                     raise stopped_error() from None
                 raise
             finally:
-                await self._resume()
+                await self._resume()  # the new site, or after a failure the old one
 
     async def aclose(self) -> None:
         """Close the site and its connections, and end an order that is under way."""
@@ -253,13 +284,14 @@ class Website:
             self._site = None
 
     async def _move(self, address: SiteAddress) -> None:
+        """Open a site at an address, and save it once it works. The caller must ``_resume``."""
         if address.uses_authority:
             await require_acme()
         settings = await self._settings_for(address)
         site = self._site
         if site is None or site.settings != settings:
             site = Site(self._service, self._folder, settings, self._foreign_form)
-        await self._pause()
+        await self._pause()  # the new site may need the old one's port or name
         try:
             await site.open(self._make_app)
             await site.complete(is_asked=True)
@@ -277,6 +309,7 @@ class Website:
         return SiteSettings(address, lent.host, lent.port, lent)
 
     async def _resume(self) -> None:
+        """Open the site without using the network, and start its periodic checks."""
         if self._site is not None and not self._loops.is_running:
             await self._check(self._site, may_order=False)
             self._loops.start(
@@ -294,6 +327,10 @@ class Website:
             await asyncio.sleep(CHECK_S)
 
     async def _check(self, site: Site, *, may_order: bool) -> None:
+        """Open a site if needed, and record the outcome in its ``error``.
+
+        Only with ``may_order`` does it wait for the room or contact the authority.
+        """
         try:
             await site.open(self._make_app)
             if may_order:

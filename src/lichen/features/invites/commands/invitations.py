@@ -1,4 +1,10 @@
-"""``invitation``: let computers on this Wi-Fi ask to join a circle, or ask as one of them."""
+"""``invitation``: let computers on this Wi-Fi ask to join a circle, or ask as one of them.
+
+An open invitation is a ten-minute broadcast by the steward, who admits a private circle's members.
+Requests made with it are handled like those of a poster (a printed link), so the next steps are
+``lichen poster`` commands. Both sides see a six-digit number, by which the steward recognises who
+asks. The commands' docstrings are their help texts.
+"""
 
 import shlex
 
@@ -47,6 +53,7 @@ async def remove_command(session: Session, circle: str) -> None:
 
 
 def _print_invitation(session: Session, invitation: api.InvitationRow) -> None:
+    """Print the state of an invitation. One that is "full" has had too many attempts to ask."""
     if invitation.expires_s is None:
         status = _("No invitation is open.")
     elif invitation.state == "full":
@@ -55,6 +62,7 @@ def _print_invitation(session: Session, invitation: api.InvitationRow) -> None:
         status = _("Computers on this Wi-Fi can ask until {time}.")
         status = status.format(time=WORDS.moment(invitation.expires_s))
     session.out.value(invitation, status)
+    # Newcomers see this id in their list. Comparing it helps them choose among equal names.
     if invitation.state == "open":
         session.out.info(_("Steward's id: {id}").format(id=invitation.steward))
 
@@ -71,7 +79,7 @@ async def list_command(session: Session) -> None:
         header=(_("CIRCLE"), _("NAME"), _("STEWARD")),
         cells=_nearby_cells,
         empty=_("No invitation is open on this Wi-Fi."),
-        needs_peer=True,
+        needs_peer=True,  # only a running peer hears the broadcasts
     )
 
 
@@ -95,11 +103,11 @@ async def ask_command(session: Session, invitation: str, *, name: str, note: str
     """
     from lichen.node.invites.pending_circles import state_text  # noqa: PLC0415 (not for --help)
 
-    asked = await session.ask(api.AskNearby(invitation, name, note))
-    session.out.value(asked, asked.code)
-    status = WORDS.translate(state_text(asked.state, is_nearby=True))
-    session.out.info(f"{asked.title}: {status}")
-    if asked.state != "joined":
+    application = await session.ask(api.AskNearby(invitation, name, note))
+    session.out.value(application, application.code)
+    status = WORDS.translate(state_text(application.state, is_nearby=True))
+    session.out.info(f"{application.title}: {status}")
+    if application.state != "joined":
         session.out.info(_("Next: {command}").format(command="lichen poster waiting"))
 
 

@@ -1,4 +1,15 @@
-"""``join`` and ``invite``: use invites, and create and confirm friend links."""
+"""``join`` and ``invite``: use invites, and create and confirm friend links.
+
+A friend link makes two people follow each other. Its long form (``ssb:``) works at once. Its short
+form (``https``) is stored in a room, a relay server, and its maker confirms whoever uses it by a
+six-digit number. A link can also lead into a circle. A poster is a reusable link that only asks to
+join a circle, and follows nobody. A pub is a server that follows its members and stores their
+feeds.
+
+Following, joining a circle and signing in act in the owner's name. So a circle link is explained
+first, and a sign-in link needs a flag. The running peer does the work, through the requests of
+``invites/api.py``. The commands' docstrings are their help texts.
+"""
 
 import shutil
 import sys
@@ -37,7 +48,7 @@ qr_option = click.option("--qr", is_flag=True, help=_("Also print a QR code."))
 svg_option = click.option(
     "--svg", type=_FILE, help=_("Write the QR code to this file, replacing its content.")
 )
-_STATES = {
+_LINK_STATES = {
     "open": _("open until {time}"),
     "used": _("used by {name}"),
     "revoked": _("revoked"),
@@ -49,6 +60,7 @@ _REQUEST_STATES = {
     "confirmed": _("confirmed"),
     "refused": _("not confirmed; ask for a new link"),
 }
+"""By ``RequestRow.state``. "asks" is a request to the owner; the others are the owner's own."""
 
 
 @command(
@@ -104,20 +116,23 @@ async def join_command(
     """
     from lichen.features.invites.join import notice_kind, outcome  # noqa: PLC0415 (slow)
 
-    text = _read(" ".join(words))
+    text = _read_invite_text(" ".join(words))
     invite = parse_invite(text)
     if isinstance(invite, SignIn) and not sign_in:
         raise usage_error(
             _("This link signs a browser in to a room's website, in your name."),
             _("If you copied it from your own browser, add --sign-in."),
         )
+    # A circle's site refuses an identity that it believes a host still runs. This says that the
+    # owner has left that host.
     if moved_out:
         await session.ask(api.NoteMovedOut())
     circle = None
     is_friend_link = isinstance(invite, FriendLink | ShortLink)
     if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
-        if link.circle and link.poster_expires_s is not msgspec.UNSET:
-            request = api.AskToJoin(text, name, note, place, was_here)
+        is_poster = link.poster_expires_s is not msgspec.UNSET
+        if link.circle and is_poster:
+            request = api.AskToJoin(link=text, name=name, note=note, place=place, was_here=was_here)
             await _ask_to_join(session, request, link, is_sure=yes)
             return
         if link.note:
@@ -129,16 +144,17 @@ async def join_command(
         joined = await api.Join(text, joins_circle=circle is not None).call(client)
         names = Names(client)
         await names.learn([joined.peer])
-    called = clean_line(joined.name, 80) or names.name(joined.peer)
+    peer_name = clean_line(joined.name, 80) or names.name(joined.peer)
     code = "" if joined.code is msgspec.UNSET else joined.code
     session.out.value(joined, code or joined.peer)
     kind = notice_kind(invite, joined)
-    session.out.info(WORDS.translate(outcome(kind, called)))
+    session.out.info(WORDS.translate(outcome(kind, peer_name)))
     if code:
-        told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
-        session.out.info(told.format(code=code))
+        message = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
+        session.out.info(message.format(code=code))
     elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+    # The next two cases have published no follow, since that is public and the user's choice.
     elif kind == "pub-link":
         session.out.info(f"lichen follow {joined.peer}")
     elif joined.kind == "room" and isinstance(invite, PubInvite):
@@ -149,7 +165,10 @@ async def join_command(
 async def _ask_to_join(
     session: Session, request: api.AskToJoin, link: api.LinkPreview, *, is_sure: bool
 ) -> None:
-    """Use the link of a poster. Raises ApiError unless the user agrees to a public circle."""
+    """Use the link of a poster. Raises ApiError unless the user agrees to a public circle.
+
+    ``is_sure`` is ``--yes``. A circle without a ``group`` is public.
+    """
     from lichen.node.invites.pending_circles import STATES  # noqa: PLC0415 (slow, and not for --help)
 
     out = session.out
@@ -158,48 +177,57 @@ async def _ask_to_join(
         if not out.confirm(_("Ask to join?")):
             hint = _("To join without being asked, add: --yes")
             raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
-    asked = await session.ask(request)
-    out.value(api.Joined("waiting", link.peer, link.name, asked.code), asked.code)
-    out.info(f"{clean_line(asked.title, 80)}: {WORDS.translate(STATES[asked.state])}")
-    if asked.state != "joined":
+    application = await session.ask(request)
+    # With --json, ``join`` prints a ``Joined`` for every kind of invite.
+    out.value(api.Joined("waiting", link.peer, link.name, application.code), application.code)
+    out.info(f"{clean_line(application.title, 80)}: {WORDS.translate(STATES[application.state])}")
+    if application.state != "joined":
         out.info(_("Next: {command}").format(command="lichen poster waiting"))
 
 
 async def _confirm_circle(
     session: Session, circle: LinkedCircle, inviter: FeedId, *, is_sure: bool
 ) -> None:
-    """Say what a circle link does. Raises ApiError unless the user agrees."""
+    """Say what a circle link does. Raises ApiError unless the user agrees, or gave ``--yes``."""
     out = session.out
     followed = circle.feeds_to_follow(inviter)
     async with session.client() as client:
         names = Names(client)
         await names.learn(followed)
-    leads = (
+    circle_text = (
         _("This link leads into the private circle “{circle}”.")
         if circle.group
         else _("This link leads into the public circle “{circle}”.")
     )
-    follows = _("You will follow {names}. Everybody can see that.")
+    follows_text = _("You will follow {names}. Everybody can see that.")
     tell = out.info if is_sure else out.warning
-    tell(leads.format(circle=clean_line(circle.name, 80)))
-    tell(follows.format(names=", ".join(map(names.name, followed))))
+    tell(circle_text.format(circle=clean_line(circle.name, 80)))
+    tell(follows_text.format(names=", ".join(map(names.name, followed))))
     if not (is_sure or out.confirm(_("Follow and join?"))):
         hint = _("To follow and join without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
 
 
-def _read(given: str) -> str:
-    if given == "-":
+def _read_invite_text(argument: str) -> str:
+    """Return the text of standard input for "-", of the named file, or else the argument itself."""
+    if argument == "-":
         return read_stdin(None, is_secret=True)[:PASTED_CHARACTERS_MAX]
     try:
-        with Path(given).open("rb") as file:
+        with Path(argument).open("rb") as file:
+            # A character takes up to four bytes.
             return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
     except OSError as error:
-        is_file = given.lower().endswith(".txt") or isinstance(error, PermissionError)
-        if is_file and parse_invite(given) is Flaw.UNKNOWN:
-            words = _("Cannot read {file}: {reason}.").format(file=given, reason=error.strerror)
-            raise usage_error(words, _("Check the name of the file, or paste its text.")) from error
-    return given
+        # Usually the argument is the invite itself. Report the error only if it seems to name a
+        # file, and holds no invite.
+        is_file = argument.lower().endswith(".txt") or isinstance(error, PermissionError)
+        if is_file and parse_invite(argument) is Flaw.UNKNOWN:
+            message = _("Cannot read {file}: {reason}.").format(
+                file=argument, reason=error.strerror
+            )
+            raise usage_error(
+                message, _("Check the name of the file, or paste its text.")
+            ) from error
+    return argument
 
 
 @command(
@@ -273,17 +301,18 @@ async def create_command(
         circle=circle,
         share_history=share_history,
     )
-    made = await session.ask(request)
-    short = "" if long else made.short_link
-    link = short or made.link
+    created = await session.ask(request)
+    short = "" if long else created.short_link
+    link = short or created.link
     out = session.out
-    print_link(session, made, link, qr=qr, svg=svg)
+    print_link(session, created, link, qr=qr, svg=svg)
     if file is not None:
-        _write(session, file, link)
-    words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
-    out.info(words.format(time=WORDS.moment(made.expires_s)))
+        _write_file(session, file, link)
+    message = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
+    out.info(message.format(time=WORDS.moment(created.expires_s)))
     if short:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
+    # Say what the friend needs to reach the addresses in the link.
     elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
         out.info(WORDS.translate(needs))
 
@@ -298,23 +327,29 @@ def print_link(
     if qr and not out.is_json:
         lines = qr_lines(link)
         out.raw("\n".join([*lines, ""]).encode())
+        # Each line draws two rows of the square code, whose side is odd.
         if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
             out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
     out.value(result, link)
     if svg is not None:
-        _write(session, svg, qr_svg(link))
+        _write_file(session, svg, qr_svg(link))
 
 
-def _write(session: Session, file: Path, text: str) -> None:
-    """Write a file. Scripts rely on it replacing one that exists, so that is only reported."""
+def _write_file(session: Session, file: Path, text: str) -> None:
+    """Write a link or QR code to a file. Raises ApiError.
+
+    Scripts rely on an existing file being replaced, so that is only reported.
+    """
     refuse_reserved_name(file)
     try:
         is_replaced = file.is_file() and file.stat().st_size > 0
-        file.touch(0o600)
+        file.touch(0o600)  # a new file is private, since whoever has the link can use it
         file.write_text(f"{text}\n", "utf-8")
     except OSError as error:
-        words = _("Cannot write {file}: {reason}.").format(file=file, reason=error.strerror)
-        raise ApiError(Exit.FAILED.slug, words, _("The link above works all the same.")) from error
+        message = _("Cannot write {file}: {reason}.").format(file=file, reason=error.strerror)
+        raise ApiError(
+            Exit.FAILED.slug, message, _("The link above works all the same.")
+        ) from error
     if is_replaced:
         session.out.info(_("{file} existed, and was replaced.").format(file=file))
 
@@ -335,9 +370,10 @@ async def list_command(session: Session, since: Since) -> None:
 
 
 def _link_cells(link: api.FriendLinkRow, names: Names) -> tuple[str, ...]:
-    state = _STATES[link.state].format(
+    state = _LINK_STATES[link.state].format(
         time=WORDS.moment(link.expires_s), name=names.name(link.used_by or "")
     )
+    # The start of an id is enough for ``invite remove``.
     return link.id[:9], state, link.note
 
 
@@ -371,7 +407,7 @@ def _request_cells(request: api.RequestRow, names: Names) -> tuple[str, ...]:
     return request.code, name, WORDS.moment(request.asked_s), state
 
 
-_number = click.argument("number", nargs=-1, required=True)
+_number = click.argument("number", nargs=-1, required=True)  # so that "123 456" needs no quotes
 
 
 @command(
@@ -382,8 +418,8 @@ async def confirm_command(session: Session, number: tuple[str, ...]) -> None:
     """Confirm and follow the person who has used your link, by the number that they tell you."""
     confirmed = await session.ask(api.Confirm("".join(number)))
     session.out.value(confirmed, confirmed.peer)
-    words = _("You follow {name}. They follow you as soon as you are both online.")
-    session.out.info(words.format(name=confirmed.name or confirmed.peer))
+    message = _("You follow {name}. They follow you as soon as you are both online.")
+    session.out.info(message.format(name=confirmed.name or confirmed.peer))
 
 
 @command("refuse", examples=("lichen invite refuse 123-456",), exits=(*DATA_EXITS, Exit.NOT_FOUND))

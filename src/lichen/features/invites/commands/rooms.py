@@ -1,4 +1,10 @@
-"""``rooms``: the rooms that this peer has joined. To run a room, see ``servers``."""
+"""``rooms``: the rooms that this peer has joined. To run a room, see the package ``servers``.
+
+A room is a server that relays connections between peers, and stores no messages. Its attendants are
+the peers that are in it now. A member can be reached through it, while a guest can only reach
+others. An alias is a public link that leads to a member. The commands' docstrings are their help
+texts. An empty ``--room`` means the only joined room.
+"""
 
 import click
 
@@ -29,6 +35,7 @@ async def list_command(session: Session) -> None:
 
 
 def _room_cells(room: api.RoomState, _names: Names) -> tuple[str, ...]:
+    # The role and the number of attendants are known only while this peer is in the room.
     is_present = room.presence == "present"
     role = _("member") if room.is_member else _("guest")
     return (

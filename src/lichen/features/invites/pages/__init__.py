@@ -1,4 +1,10 @@
-"""The pages for invites, friend links, posters and joined rooms."""
+"""The routes of the pages for invites, friend links, posters and joined rooms.
+
+``everyday`` opens a route to the owner's paired devices; the others work only on the peer's own
+computer. ``needing_circles`` makes a page wait while the peer catches up on its circles. A
+``Watch`` is a query that an open page runs again when the log grows, to learn that it should
+change.
+"""
 
 from lichen.appkit.catch_up import needing_circles
 from lichen.appkit.forms import form_action, form_page
@@ -35,7 +41,8 @@ _EVERYDAY_PAGES = everyday(
 )
 PAGES = (
     *_EVERYDAY_PAGES,
-    # A paired phone may be elsewhere, so it cannot know which Wi-Fi these are about.
+    # Open invitations are broadcasts on the computer's Wi-Fi. A paired phone may be elsewhere, and
+    # cannot know which Wi-Fi that is.
     *form_page("/network/invitations", invitations.show_nearby, invitations.ask_nearby),
     *needing_circles(
         form_action(
@@ -44,7 +51,7 @@ PAGES = (
     ),
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room/"))
-"""They can show a link, or the name of a private circle."""
+"""The paths that browsers must not cache: they can show a link, or a private circle's name."""
 _EVERYDAY_WATCHES = everyday(
     Watch("web.waiting", waits.watch_wait),
     Watch("web.admission", admission.watch_requests),
@@ -55,6 +62,7 @@ _EVERYDAY_WATCHES = everyday(
 )
 WATCHES = (
     *_EVERYDAY_WATCHES,
+    # Open invitations change without any message, so these run every second.
     Watch("web.invitation", invitations.watch_own, is_polled=True),
     Watch("web.inviting", invitations.watch_own_line, is_polled=True),
     Watch("web.nearby", invitations.watch_nearby, is_polled=True),

@@ -1,6 +1,14 @@
-"""The page on which a steward admits or declines those who have asked by poster or nearby.
+"""The page on which a circle's steward admits or declines those who have asked to join.
 
-The list never changes while it is shown, so that nobody is admitted unseen.
+It lists the requests made with a poster (a reusable link), or with an open invitation (a broadcast
+on the Wi-Fi). "Applicants" are different: they have asked with a message of their own, and are
+answered on the page of the circle's minutes.
+
+The list never changes while it is shown, so that nobody is admitted unseen. ``watch_requests`` only
+offers to reload it.
+
+Somebody who returns with a new identity would count twice. So they are sent to the page
+``replacement``, which admits them in place of their old one.
 """
 
 import asyncio
@@ -23,11 +31,14 @@ from lichen.sdk.forms import message_in
 from lichen.words import N_
 
 SHOWN_MAX = 300
-"""The requests on the page: all that the helpers of one poster take."""
+"""The most requests on the page: the 100 that each of a poster's three helpers takes."""
 
 
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """List the waiting requests, or with ``?declined`` the declined ones."""
+    """List the waiting requests, or with ``?declined`` the declined ones in reverse order.
+
+    ``?admitted=N`` says how many people the form has just admitted.
+    """
     circle = await visit.peer.circles.find(circle_at(visit))
     path = circle_path(circle.id)
     if circle.steward != visit.peer.id:
@@ -36,9 +47,10 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     rows = await request.call(OfflineClient(visit.service))
     waiting = [row for row in rows if not row.is_declined]
     declined = [row for row in reversed(rows) if row.is_declined]
+    # If only applicants wait, lead to them, unless the steward has just used this page.
     if circle.applicants() and not (rows or visit.query or error):
         return Moved(f"{path}/minutes#requests")
-    shown = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
+    listed = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
     admitted = visit.query.get("admitted", "")[:3]
     poster = await api.ShowPoster(circle.id).call(OfflineClient(visit.service))
     data = {
@@ -46,11 +58,12 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "title": circle.name,
         "path": path,
         "is_private": circle.group is not None,
-        "requests": shown,
-        "ticked": _ticked_among(visit, shown),
+        "requests": listed,
+        "ticked": _ticked_among(visit, listed),
         "warning": WARNINGS.get(poster.warning or ""),
-        "faces": await visit.peer.faces((row.host for row in shown if row.host), circle=circle),
+        "faces": await visit.peer.faces((row.host for row in listed if row.host), circle=circle),
         "cautions": cautions,
+        # Whether there is anybody in whose place a newcomer could be admitted.
         "has_others": len(circle.ever_members) > 1 or circle.continues is not None,
         "replacement_path": partial(_replacement_path, circle.id),
         "shows_declined": "declined" in visit.query,
@@ -60,30 +73,36 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "version": digest_of([row.code for row in waiting]),
     }
     page = shown_form(visit, "web/invites/admission.html", data, error)
-    nearby = {
+    invitation_data = {
         "invitation": visit.peer.own_invitation(circle.id),
         "has_poster": bool(circle.posters),
-        "is_hidden": not visit.service.lan.allows_beeps,
+        "is_hidden": not visit.service.lan.allows_beeps,  # members cannot find it on the Wi-Fi
     }
-    return replace(page, template_only=nearby)
+    return replace(page, template_only=invitation_data)  # left out of the page's JSON form
 
 
-def _ticked_among(visit: OwnVisit, shown: list[api.PosterRequestRow]) -> set[str]:
-    """Return who is ticked. A single request is, unless it is left over from an answer."""
+def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[str]:
+    """Return the ids whose checkboxes are ticked.
+
+    "Tick all" covers those whom the form listed, and nobody who has asked since. A single request
+    is ticked at first, unless it is left over from an answer, has a namesake, or its sender was
+    removed.
+    """
     if visit.form.get("act") == "all":
         return set(visit.form.get("shown", "").split())
-    is_single = not (visit.form or visit.query) and len(shown) == 1
-    if is_single and not (shown[0].has_namesake or shown[0].was_removed):
-        return {shown[0].feed}
+    is_single = not (visit.form or visit.query) and len(listed) == 1
+    if is_single and not (listed[0].has_namesake or listed[0].was_removed):
+        return {listed[0].feed}
     return set(ticked(visit))
 
 
 async def answer_requests(visit: OwnVisit) -> Answer:
-    """Admit or decline the ticked people, or tick all who were shown.
+    """Admit or decline the ticked people, or show the page again with all ticked.
 
-    Whoever may have been here before is not admitted yet: the steward is asked in whose place.
+    Whoever may have been a member before is not admitted yet, unless the form says ``as-new``. The
+    steward is led to the page ``replacement`` for the first of them.
     """
-    circle = circle_at(visit)
+    circle_id = circle_at(visit)
     people = ticked(visit)
     act = visit.form.get("act")
     if act not in {"admit", "decline"}:
@@ -91,30 +110,36 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     if not people:
         raise ApiError("usage", N_("Tick at least one person."))
     client = OfflineClient(visit.service)
-    path = f"{circle_path(circle)}/requests"
+    path = f"{circle_path(circle_id)}/requests"
     if act == "decline":
-        await api.DeclineRequests(circle, people).call(client)
-        return Moved(f"{path}?admitted=0")
+        await api.DeclineRequests(circle_id, people).call(client)
+        return Moved(f"{path}?admitted=0")  # the query keeps a remaining request from being ticked
     as_new = "as-new" in visit.form
-    rows = [] if as_new else await api.ListPosterRequests(circle, with_declined=True).call(client)
-    known = {row.feed: row for row in rows if row.feed in people and may_be_known(row)}
-    new = [feed for feed in people if feed not in known]
-    request = api.AdmitRequests(circle, new, share_history=True, as_new=as_new)
+    rows = (
+        [] if as_new else await api.ListPosterRequests(circle_id, with_declined=True).call(client)
+    )
+    returning = {row.feed: row for row in rows if row.feed in people and may_be_known(row)}
+    new = [feed for feed in people if feed not in returning]
+    # The form of a private circle has warned that newcomers can read its history.
+    request = api.AdmitRequests(circle_id, new, share_history=True, as_new=as_new)
     admitted = await request.call(client)
-    if known:
-        first = next(iter(known.values()))
-        return Moved(_replacement_path(circle, first, len(admitted.people)))
+    if returning:
+        first = next(iter(returning.values()))
+        return Moved(_replacement_path(circle_id, first, len(admitted.people)))
     return Moved(f"{path}?admitted={len(admitted.people)}")
 
 
-def _replacement_path(circle: MsgId, row: api.PosterRequestRow, admitted_count: int = 0) -> str:
-    """Return the page that admits somebody in a member's place, with the only one of that name."""
+def _replacement_path(circle_id: MsgId, row: api.PosterRequestRow, admitted_count: int = 0) -> str:
+    """Return the path of the page that admits somebody in a member's place.
+
+    If exactly one present or former member has a similar name, they are preselected.
+    """
     query = {"person": segment_of(row.feed)}
     if len(row.resembles) == 1:
         query["old"] = segment_of(row.resembles[0])
     if admitted_count:
         query["admitted"] = str(admitted_count)
-    return f"{circle_path(circle)}/replacement?{urlencode(query)}"
+    return f"{circle_path(circle_id)}/replacement?{urlencode(query)}"
 
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:
@@ -123,15 +148,17 @@ async def watch_requests(visit: OwnVisit) -> JsonValue:
     A page that lists no requests has no version, and is told how many people wait.
     """
     circles = visit.peer.circles
-    key = message_in(visit.query.get("circle", ""))
+    circle_id = message_in(visit.query.get("circle", ""))
     await circles.folded()
-    circle = await asyncio.to_thread(circles.get, key) if key else None
+    circle = await asyncio.to_thread(circles.get, circle_id) if circle_id else None
     waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []
-    if not waiting or digest_of([each.code for each in waiting]) == visit.query.get("version"):
+    if not waiting or digest_of([request.code for request in waiting]) == visit.query.get(
+        "version"
+    ):
         return None
-    words = visit.words
+    translator = visit.words
     if "version" in visit.query:
-        return {"text": words.gettext("Show the latest requests")}
+        return {"text": translator.gettext("Show the latest requests")}
     count = len(waiting)
-    text = words.ngettext("%(num)s person wants to join", "%(num)s people want to join", count)
-    return {"text": text % {"num": words.number(count)}}
+    text = translator.ngettext("%(num)s person wants to join", "%(num)s people want to join", count)
+    return {"text": text % {"num": translator.number(count)}}

@@ -1,5 +1,9 @@
 """The forms of open invitations, and the page that lists all that are nearby.
 
+An open invitation is a steward's ten-minute broadcast that lets the computers on a Wi-Fi ask to
+join a private circle. The ``watch_`` functions are queries that an open page repeats. It reloads an
+element when a ``version`` changes, shows a ``text``, and hides the element for null.
+
 The templates ``own_invitation.html`` and ``nearby_invitations.html`` are parts of other pages.
 """
 
@@ -18,16 +22,16 @@ from lichen.sdk.forms import message_in
 
 async def change_invitation(visit: OwnVisit) -> Answer:
     """Open or end the owner's invitation, and lead to the page where its requests arrive."""
-    circle = circle_at(visit)
-    request = api.EndInvitation if visit.form.get("act") == "end" else api.OpenInvitation
-    await request(circle).call(OfflineClient(visit.service))
-    return Moved(f"{circle_path(circle)}/requests")
+    circle_id = circle_at(visit)
+    request_type = api.EndInvitation if visit.form.get("act") == "end" else api.OpenInvitation
+    await request_type(circle_id).call(OfflineClient(visit.service))
+    return Moved(f"{circle_path(circle_id)}/requests")
 
 
 async def watch_own(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when the owner's invitation ends or becomes full."""
-    circle = message_in(visit.query.get("circle", ""))
-    invitation = visit.peer.own_invitation(circle) if circle else None
+    """Return a version that changes when the owner's invitation ends, or takes no more requests."""
+    circle_id = message_in(visit.query.get("circle", ""))
+    invitation = visit.peer.own_invitation(circle_id) if circle_id else None
     if invitation is None:
         return {"version": "none"}
     return {"version": "full" if invitation.is_full else "open"}
@@ -35,8 +39,8 @@ async def watch_own(visit: OwnVisit) -> JsonValue:
 
 async def watch_own_line(visit: OwnVisit) -> JsonValue:
     """Return until when the owner's invitation is open, or null once it has ended."""
-    circle = message_in(visit.query.get("circle", ""))
-    invitation = visit.peer.own_invitation(circle) if circle else None
+    circle_id = message_in(visit.query.get("circle", ""))
+    invitation = visit.peer.own_invitation(circle_id) if circle_id else None
     if invitation is None:
         return None
     text = visit.words.gettext("Computers on this Wi-Fi can ask until %(time)s.")
@@ -50,14 +54,16 @@ async def show_nearby(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def ask_nearby(visit: OwnVisit) -> Answer:
-    """Ask to join, and lead to the page with the six digits."""
+    """Ask to join, and lead to the waiting page, with the six digits to tell the steward."""
     request = read_form(visit, api.AskNearby, "invitation", "name")
-    asked = await request.call(OfflineClient(visit.service))
+    application = await request.call(OfflineClient(visit.service))
     network = visit.peer.public_network
-    joined = await asyncio.to_thread(visit.peer.circles.joined)
-    if not (network.is_on() or joined):
-        await network.keep_name(asked.name)
-    return Moved(waiting_path(asked.circle))
+    joined_circles = await asyncio.to_thread(visit.peer.circles.joined)
+    # Somebody without the public network or any circle keeps the typed name as their own. It is not
+    # published in public.
+    if not (network.is_on() or joined_circles):
+        await network.keep_name(application.name)
+    return Moved(waiting_path(application.circle))
 
 
 async def watch_nearby(visit: OwnVisit) -> JsonValue:

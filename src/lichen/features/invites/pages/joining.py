@@ -1,4 +1,16 @@
-"""The page that uses an invite. Publishing or signing needs confirmation."""
+"""The page ``/network/connect``, which uses any invite, link or address that the owner enters.
+
+A GET only shows the invite, since any website can lead a browser here. A POST acts on it. If that
+would publish a follow or sign a browser in, the page asks first, and the form returns with
+``confirmed``. With ``circle`` in place of an invite, it is the waiting page of ``waits.py``.
+
+A friend link makes two people follow each other, and may lead into a circle. A short link has to be
+opened at a server to get the friend link behind it. A poster is a short link for asking to join a
+circle, and has its own form. A room is a relay server, and a pub one that stores feeds.
+
+``visit.device`` means that a paired phone sends the request. It must not make the peer dial private
+addresses. ``visit.peer.host`` means that the owner's peer runs on somebody else's computer.
+"""
 
 import asyncio
 from urllib.parse import urlencode
@@ -30,10 +42,11 @@ from lichen.text.lines import clean_line
 
 async def show_join(visit: OwnVisit) -> Answer:
     """Show a link that the browser has passed in, without using it yet, or a pending circle."""
-    if circle := circle_named(visit):
-        return await show_wait(visit, circle)
+    if circle_id := circle_named(visit):
+        return await show_wait(visit, circle_id)
     text = visit.query.get("address", "")
     is_link = isinstance(invites.parse_invite(text), invites.FriendLink | ShortLink)
+    # The welcome page takes the link along, and first asks for a name or an earlier identity.
     if is_link and _is_first_start(visit):
         return Moved(f"/welcome?{urlencode({'address': text})}")
     return await _join(visit, text, may_act=False)
@@ -43,21 +56,26 @@ def _is_first_start(visit: OwnVisit) -> bool:
     """Return whether the owner has yet to choose a name, or to bring an identity back."""
     peer = visit.peer
     is_welcomed = visit.service.store.local.setting("welcomed")
-    if peer.host or visit.service.context.unsigned_name:
+    if peer.host or visit.service.context.unsigned_name:  # hosted, or named without publishing
         return False
+    # ``is_guarded``: a restored identity is waiting for its messages.
     return not (is_welcomed or peer.log.received(peer.id) or peer.status().is_guarded)
 
 
 async def add_peer(visit: OwnVisit) -> Answer:
-    """Use an invite or an address that was pasted, or chosen as a file; or change a request."""
-    if circle := circle_named(visit):
+    """Use an invite or an address that was pasted, or chosen as a file.
+
+    With ``circle``, handle the waiting page's buttons instead: edit the request, or stop waiting.
+    """
+    if circle_id := circle_named(visit):
         if visit.form.get("act") != "edit":
-            return await stop_waiting(visit, circle)
-        asked = Applications.of(visit.service).get(circle)
-        if asked and not asked.circle.is_nearby:
-            return await _join(visit, asked.link.text, may_act=True)
-        return Moved(waiting_path(circle))
-    if "moved-out" in visit.form:
+            return await stop_waiting(visit, circle_id)
+        application = Applications.of(visit.service).get(circle_id)
+        # Editing opens the poster's form again. A request by open invitation has no link.
+        if application and not application.circle.is_nearby:
+            return await _join(visit, application.link.text, may_act=True)
+        return Moved(waiting_path(circle_id))
+    if "moved-out" in visit.form:  # the owner confirms, on still_hosted.html, that they left a host
         await api.NoteMovedOut().call(OfflineClient(visit.service))
     file = visit.uploads.get("file")
     text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
@@ -65,6 +83,7 @@ async def add_peer(visit: OwnVisit) -> Answer:
 
 
 async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
+    """Show an invite, ask for confirmation, or use it. ``may_act`` is true for a sent form."""
     data: dict[str, object] = {"text": text, "back": back_of(visit), "fault": None, "asks": None}
     if not text and not may_act:
         return Shown("web/invites/join.html", data)
@@ -72,18 +91,19 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         invite = join.read_invite(text)
         if visit.device and not visit.peer.host:
             refuse_wifi_poster(invite)
-        # Only a form makes this peer ask a room, not an address that the browser was led to.
+        # Opening contacts the link's server. Only a form may cause that, not a mere visit.
         opened = await join.open_invite(visit.service, invite) if may_act else invite
         if (
             isinstance(invite, ShortLink)
             and isinstance(opened, invites.FriendLink)
             and opened.poster
         ):
-            return await _ask(visit, opened, invite)
+            return await _ask_with_poster(visit, opened, invite)
         if not (may_act and visit.form.get("confirmed")):
-            confirmation = await _confirmation(visit, opened)
+            confirmation = await _confirmation_data(visit, opened)
             if confirmation or not may_act:
                 return Shown("web/invites/join.html", data | confirmation)
+        # ``finish`` lets the work go on if the browser leaves.
         if visit.device:
             joined = await finish(join_from_device(visit.service, invite))
         else:
@@ -91,6 +111,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
     except ListedAsHostedError as error:
         return Shown("web/invites/still_hosted.html", data | {"fault": error}, 400)
     except ApiError as error:
+        # If the invite was entered on an app's page, that page may show the error itself.
         for app in visit.service.apps:
             for page in app.pages:
                 if page.retry_invite and page.path == back_of(visit):
@@ -99,41 +120,44 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
     return _redirect_after(visit, opened, joined)
 
 
-async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
+async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
     """Show the form that asks to join the circle of a poster, or send it."""
     assert link.circle, "a poster has a circle"
     await CircleLinks.of(visit.service).check(link.circle)
     form = visit.form
-    own = visit.peer.id
-    fault = None
-    known = await asyncio.to_thread(visit.peer.circles.get, link.circle.id)
-    # A member outside the room asks too, and so gets an invite to it.
+    own_id = visit.peer.id
+    error_to_show = None
+    circle = await asyncio.to_thread(visit.peer.circles.get, link.circle.id)
+    # A member needs no form, unless they are outside the poster's room: asking gets them an invite.
     has_room = link.room and link.room.peer in visit.service.rooms.joined
-    if has_room and known and own in known.members and known.has_joined(own):
-        return Moved(circle_path(known.id))
+    if has_room and circle and own_id in circle.members and circle.has_joined(own_id):
+        return Moved(circle_path(circle.id))
     if form.get("confirmed"):
+        # A paired phone must not make the peer dial a private address.
         usable = await permitted_link(visit.service, link) if visit.device else link
         name = form.get("name", "")
         note = form.get("note", "")
-        place = form.get("place", "")
+        place = form.get("place", "")  # the house number
         was_here = bool(form.get("was_here"))
         network = visit.peer.public_network
         try:
-            asked = await finish(
-                join.ask(visit.service, usable, short, name, note, place, was_here=was_here)
+            asking = join.ask(
+                visit.service, usable, short, name=name, note=note, place=place, was_here=was_here
             )
-            joined = await asyncio.to_thread(visit.peer.circles.joined)
-            if not (network.is_on() or joined):
-                await network.keep_name(asked.name)
+            application = await finish(asking)
+            joined_circles = await asyncio.to_thread(visit.peer.circles.joined)
+            # Somebody without the public network or any circle keeps the typed name as their own.
+            if not (network.is_on() or joined_circles):
+                await network.keep_name(application.name)
         except ApiError as error:
             if error.slug in {"refused", "limit"} and not isinstance(error, NoConsentError):
                 raise  # sending the form again would not help
-            fault = error
+            error_to_show = error
         else:
             return Moved(waiting_path(link.circle.id))
     elif link.poster and link.poster.until_ms <= visit.now * 1000:
-        # The form stays, since this clock may be wrong. A helper decides.
-        fault = ApiError("refused", STATES["expired"], ASK_AGAIN)
+        # The form stays, since this clock may be wrong. The member who takes the request decides.
+        error_to_show = ApiError("refused", STATES["expired"], ASK_AGAIN)
     earlier = Applications.of(visit.service).get(link.circle.id)
     data = {
         "text": short.text,
@@ -145,19 +169,21 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         "circle": link.circle,
         "title": await circle_title(visit, link.circle),
     }
-    return shown_form(visit, "web/invites/ask.html", data, fault)
+    return shown_form(visit, "web/invites/ask.html", data, error_to_show)
 
 
 def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined) -> Moved:
     """Redirect to the page that shows the result of an invite."""
     if isinstance(invite, invites.FriendLink) and invite.circle:
         return Moved(waiting_path(invite.circle.id))
-    if joined.kind == "waiting":
+    if joined.kind == "waiting":  # for the maker of a short link to confirm
         return Moved("/network/requests")
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
+    # ``joined`` and ``peer`` make the next page say what has happened.
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
         query |= {"joined": join.notice_kind(invite, joined), "peer": joined.peer}
     back = back_of(visit)
+    # "site": a member has reconnected through their circle's website, so Home has the circle.
     if joined.kind == "site" and back in ("/circles", "/welcome"):
         return Moved("/")
     if back == "/circles":  # the invite had no circle, so that page would show nothing of it
@@ -165,30 +191,30 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
     return Moved(f"{back}?{urlencode(query)}" if query else back)
 
 
-async def _confirmation(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
+async def _confirmation_data(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
     """Return the data for the confirmation page, or nothing if none is needed."""
     match invite:
         case invites.FriendLink():
             if invite.circle:
                 await CircleLinks.of(visit.service).check(invite.circle)
-            return await _follow_confirmation(
+            return await _follow_confirmation_data(
                 visit,
-                "friend",
-                invite.friend.peer,
-                invite.room,
+                kind="friend",
+                peer=invite.friend.peer,
+                server=invite.room,
                 name=invite.name,
                 note=invite.note,
                 circle=invite.circle,
             )
         case invites.PubInvite():
-            return await _follow_confirmation(visit, "pub", invite.pub.peer, invite.pub)
+            return await _follow_confirmation_data(visit, "pub", invite.pub.peer, invite.pub)
         case invites.SignIn():
             return {"asks": "sign-in", "host": visit.service.rooms.find(invite.room).host}
         case _:
             return {}
 
 
-async def _follow_confirmation(
+async def _follow_confirmation_data(
     visit: OwnVisit,
     kind: str,
     peer: FeedId,
@@ -198,6 +224,7 @@ async def _follow_confirmation(
     note: str = "",
     circle: invites.LinkedCircle | None = None,
 ) -> dict[str, object]:
+    """Return the data that asks whether to follow ``peer``. The link only claims ``name``."""
     return {
         "asks": kind,
         "peer": peer,

@@ -1,4 +1,12 @@
-"""The pages that create friend links, and answer the requests that are made with them."""
+"""The pages that create friend links, and answer the requests that are made with them.
+
+A friend link works once, and makes its maker and its user follow each other. It can also lead into
+a circle. Using its short form, which a room (a relay server) stores, only makes a request. The
+maker confirms that by a six-digit ``code`` which their friend tells them.
+
+The ``watch_`` functions are queries that an open page repeats. The page is refreshed when the
+``version`` differs from the one that it was drawn with.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -23,68 +31,76 @@ from lichen.node.invites.errors import needs_of
 from lichen.words import N_
 
 _NO_STORE = {"cache-control": "no-store"}
+"""For responses that contain a link, which is a secret."""
 
 
 async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the form for a friend link, or explain that there is no place to meet yet."""
-    circle = circle_named(visit)
-    found = await visit.peer.circles.find(circle) if circle else None
-    is_steward = found is not None and found.steward == visit.peer.id
-    replaced = _replaced(visit)
-    linked = await CircleLinks.of(visit.service).describe(circle) if circle else None
+    circle_id = circle_named(visit)
+    circle = await visit.peer.circles.find(circle_id) if circle_id else None
+    is_steward = circle is not None and circle.steward == visit.peer.id
+    replaced = _replaced_member(visit)
+    linked = await CircleLinks.of(visit.service).describe(circle_id) if circle_id else None
     places = await meeting_places(visit)
     data = {
         **places,
+        # Whether the friend can reach this peer without a room: directly, or at its own site.
         "is_public": places["is_public"] or bool(rendezvous.site_addresses(visit.service, linked)),
-        "can_replace": found and is_steward and (len(found.ever_members) > 1 or found.continues),
+        # A steward can make a link for a member's new identity, if there are or were others.
+        "can_replace": circle and is_steward and (len(circle.ever_members) > 1 or circle.continues),
         "replaced": replaced,
         "faces": await visit.peer.faces([replaced] if replaced else [], is_private=True),
         "circle": linked,
+        # A name that only private circles know goes only into a link to a private circle.
         "own_name": await own_name(visit.service, is_public=not (linked and linked.group)),
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
 
 
-def _replaced(visit: OwnVisit) -> FeedId | None:
-    """Return the member in whose place a link is made, which the form's path names too."""
+def _replaced_member(visit: OwnVisit) -> FeedId | None:
+    """Return the member whose place the link's user takes, from the query; None for no one."""
     return feed_named(visit, "in-place-of") if "in-place-of" in visit.query else None
 
 
 async def invite_friend(visit: OwnVisit) -> Answer:
     """Make a friend link."""
-    place = visit.form.get("place", "")
+    # The id of a room, "local" for the local network, or "public" for this peer's own address.
+    meeting_place = visit.form.get("place", "")
     request = read_form(
         visit,
         api.InviteFriend,
         "name",
         "note",
         "days",
-        room=place if place.startswith("@") else "",
-        local=place == "local",
-        direct=place == "public",
+        room=meeting_place if meeting_place.startswith("@") else "",
+        local=meeting_place == "local",
+        direct=meeting_place == "public",
         circle=circle_named(visit) or "",
         share_history=bool(visit.form.get("share-history")),
-        in_place_of=_replaced(visit) or "",
+        in_place_of=_replaced_member(visit) or "",
     )
-    made = await request.call(OfflineClient(visit.service))
-    return Moved(f"/network/invite/{segment_of(made.id)}")
+    created = await request.call(OfflineClient(visit.service))
+    return Moved(f"/network/invite/{segment_of(created.id)}")
 
 
 async def show_link(visit: OwnVisit) -> Answer:
     """Show a friend link, or what became of it."""
     version = await _link_version(visit)  # first, or a change in between would never be shown
-    given = _given(visit)
-    circle = await asyncio.to_thread(visit.peer.circles.get, given.circle) if given.circle else None
-    rows = [each for each in requests_of(visit.service) if each.link == given.id]
-    link = invites.parse_invite(given.link)
+    issued = _issued_link(visit)
+    circle = (
+        await asyncio.to_thread(visit.peer.circles.get, issued.circle) if issued.circle else None
+    )
+    rows = [request for request in requests_of(visit.service) if request.link == issued.id]
+    link = invites.parse_invite(issued.link)
     data = {
-        "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",
+        "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",  # to reach it
         "requests": rows,
-        "given": given,
+        "given": issued,
         "circle": circle,
-        "fault": CircleLinks.of(visit.service).faults.get(given.id) if given.awaits else None,
+        # Why bringing the link's user into the circle has failed, while that is under way.
+        "fault": CircleLinks.of(visit.service).faults.get(issued.id) if issued.awaits else None,
         "rooms": rendezvous.best_rooms(visit.service),
-        "faces": await visit.peer.faces(filter(None, (given.used_by, given.in_place_of))),
+        "faces": await visit.peer.faces(filter(None, (issued.used_by, issued.in_place_of))),
     }
     return Shown("web/invites/invite.html", data | {"version": version})
 
@@ -97,11 +113,11 @@ async def watch_link(visit: OwnVisit) -> JsonValue:
 
 
 async def _link_version(visit: OwnVisit) -> str:
-    given = _given(visit)
-    faces = await visit.peer.faces([given.used_by] if given.used_by else [])
+    issued = _issued_link(visit)
+    faces = await visit.peer.faces([issued.used_by] if issued.used_by else [])
     names = sorted(face.name or "" for face in faces.values())
-    has_fault = given.id in CircleLinks.of(visit.service).faults
-    state = given.state(visit.now), given.awaits, has_fault
+    has_fault = issued.id in CircleLinks.of(visit.service).faults
+    state = issued.state(visit.now), issued.awaits, has_fault
     return digest_of((state, names, _requests_version(visit)))
 
 
@@ -113,23 +129,27 @@ async def send_code(visit: OwnVisit) -> Answer:
 
 async def send_file(visit: OwnVisit) -> Answer:
     """Send a link as a text file."""
-    words = visit.words.gettext("An invite for Lichen. Choose this file on its Network page.")
-    return Sent(f"{words}\n\n{_link_text(visit)}\n".encode(), "text/plain", _NO_STORE)
+    heading = visit.words.gettext("An invite for Lichen. Choose this file on its Network page.")
+    return Sent(f"{heading}\n\n{_link_text(visit)}\n".encode(), "text/plain", _NO_STORE)
 
 
 async def revoke_link(visit: OwnVisit) -> Answer:
     """Revoke a link."""
-    await FriendLinks.of(visit.service).revoke(_given(visit))
+    await FriendLinks.of(visit.service).revoke(_issued_link(visit))
     return Moved("/network#invites")
 
 
-def _given(visit: OwnVisit) -> IssuedLink:
+def _issued_link(visit: OwnVisit) -> IssuedLink:
     return FriendLinks.of(visit.service).find(feed_named(visit, "link"))
 
 
 def _link_text(visit: OwnVisit) -> str:
-    given = _given(visit)
-    link = given.short_link or given.link
+    """Return the short form of the page's link, else the long one.
+
+    Raises ApiError once it is used or revoked.
+    """
+    issued = _issued_link(visit)
+    link = issued.short_link or issued.link
     if not link:
         raise ApiError("not-found", N_("This link does not work any more."))
     return link
@@ -138,10 +158,10 @@ def _link_text(visit: OwnVisit) -> str:
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the requests that were made with short links, to the owner and by the owner."""
     rows = requests_of(visit.service)
-    given = FriendLinks.of(visit.service).given
+    issued_links = FriendLinks.of(visit.service).given
     data = {
         "requests": rows,
-        "notes": {row.code: given[row.link].note for row in rows if row.link},
+        "notes": {row.code: issued_links[row.link].note for row in rows if row.link},
         "version": _requests_version(visit),
         "fault": error,
         "faces": await visit.peer.faces(row.peer for row in rows),
@@ -150,14 +170,18 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def answer_request(visit: OwnVisit) -> Answer:
-    """Confirm or refuse a request, or drop one of the owner's."""
+    """Confirm or refuse a request, or drop one of the owner's.
+
+    Then lead to the requests that still wait, or else to the page of the link that was used.
+    """
     code = visit.form.get("code", "")
-    link = next((each.link for each in requests_of(visit.service) if each.code == code), None)
+    # Look it up first, since answering removes the request. The owner's own requests have no link.
+    link_id = next((row.link for row in requests_of(visit.service) if row.code == code), None)
     request = api.Confirm(code) if visit.form.get("act") == "confirm" else api.Refuse(code)
     await request.call(OfflineClient(visit.service))
     if FriendLinks.of(visit.service).requests():
         return Moved("/network/requests")
-    return Moved(f"/network/invite/{segment_of(link)}" if link else "/network")
+    return Moved(f"/network/invite/{segment_of(link_id)}" if link_id else "/network")
 
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:

@@ -1,4 +1,8 @@
-"""What these pages share with the Network page: connection attempts, ids and redirects."""
+"""What the pages of invites share with the Network page: connection attempts, ids and redirects.
+
+A ``visit`` is one request for a page, or one run of a watch, the query by which an open page learns
+of changes. A watch has no path, so it gets its ids in the query.
+"""
 
 import asyncio
 import re
@@ -19,30 +23,36 @@ from lichen.text.lines import clean_line
 from lichen.words import N_, Words
 
 REASON_CHARACTERS_MAX = 200
-"""The length limit for a reason. Lichen's own are one sentence."""
+"""The length limit for the reason why a connection failed. Lichen's own are one sentence."""
 _BACK = re.compile(
     r"/|/network/(invite|rooms)|/recovery/progress|/settings/hosting/anywhere|/welcome"
     r"|/circles(/[\w-]+/poster)?",
     re.ASCII,
 )
+"""The pages to which a form may lead back after an invite. ``back`` is untrusted."""
 
 
 class AddressRow(msgspec.Struct, frozen=True):
-    """An address that is not connected. ``next_s`` is the next attempt, or None for never."""
+    """The address of a peer that is not connected, and how dialling it goes."""
 
     peer: FeedId
     address: str
     met: str
+    """How the address became known, translated."""
     failures: int
     next_s: float | None
+    """The Unix time of the next attempt; None if none is planned."""
     fault: str
+    """Why the last attempt failed, translated; empty if none has."""
     is_dialling: bool = False
     advice: str = ""
+    """What the owner can do about that failure, translated; it may be empty."""
 
 
 def address_rows(visit: OwnVisit) -> list[AddressRow]:
     """Return the saved addresses of the peers that are not connected."""
     status = visit.service.shell.core.snapshot()
+    # ``next_at`` is on the clock of the connection logic, and has to be turned into Unix time.
     core_now = listening_time()
     connected = {peer.peer for peer in status.peers}
     return [
@@ -70,7 +80,7 @@ def describe_failure(reason: str | None, words: Words) -> str:
 
 
 def feed_named(visit: OwnVisit, name: str) -> FeedId:
-    """Return the id in a page's path or in the query of its watch."""
+    """Return the feed id in the path or query parameter ``name``. Raises ApiError."""
     try:
         return feed_of(visit.path.get(name) or visit.query.get(name, ""))
     except RefError as error:
@@ -78,20 +88,20 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 
 
 def back_of(visit: OwnVisit) -> str:
-    """Return the page that a form redirects back to."""
+    """Return the page that a form redirects to: ``back`` if allowed, else the Network page."""
     back = visit.form.get("back") or visit.query.get("back", "")
-    if visit.peer.host:  # who has no page for the network
+    if visit.peer.host:  # a member whose peer runs at a host has no Network page
         return "/circles"
     return back if _BACK.fullmatch(back) else "/network"
 
 
 def ticked(visit: OwnVisit) -> list[str]:
-    """Return the people whose checkboxes are ticked."""
+    """Return the ids of the people whose checkboxes, named ``person-N``, are ticked."""
     return [value for field, value in visit.form.items() if field.startswith("person-")]
 
 
 def circle_at(visit: OwnVisit) -> MsgId:
-    """Return the circle in the path, the query or the form. Raises ApiError."""
+    """Return the circle's id from the path, else the query, else the form. Raises ApiError."""
     try:
         return message_of({**visit.form, **visit.query, **visit.path}.get("circle", ""))
     except RefError as error:
@@ -99,7 +109,7 @@ def circle_at(visit: OwnVisit) -> MsgId:
 
 
 def circle_named(visit: OwnVisit) -> MsgId | None:
-    """Return the circle in the query or the form, if there is one."""
+    """Return the circle's id as ``circle_at`` does; None unless the query or form has one."""
     return circle_at(visit) if visit.query.get("circle") or visit.form.get("circle") else None
 
 
@@ -110,5 +120,5 @@ def circle_path(circle: MsgId) -> str:
 
 async def circle_title(visit: OwnVisit, linked: LinkedCircle) -> str:
     """Return the name of a circle if it is known here, else the name that the link claims."""
-    known = await asyncio.to_thread(visit.peer.circles.get, linked.id)
-    return clean_line((known or linked).name, NAME_CHARACTERS_MAX)
+    circle = await asyncio.to_thread(visit.peer.circles.get, linked.id)
+    return clean_line((circle or linked).name, NAME_CHARACTERS_MAX)

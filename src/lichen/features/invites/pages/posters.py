@@ -1,4 +1,12 @@
-"""The page of a circle's poster, and the sheet to print."""
+"""The page of a circle's poster, and the sheet to print.
+
+A poster is a reusable link for asking to join a circle, made by its steward. It has up to two
+forms. ``link`` leads through a room (a relay server) to the helpers, called ``doors`` in data:
+members whose computers take requests. ``host_link`` leads to the website of a host, who runs the
+peers of people with only a phone. If there is a ``host_link``, the QR code has that.
+
+The rules and permissions are in ``posters/service.py``, which these pages call through the API.
+"""
 
 import asyncio
 from textwrap import wrap
@@ -18,7 +26,7 @@ from lichen.system.features import HOSTS_MEMBERS
 from lichen.words import N_
 
 GROUP_CHARACTERS = 4
-"""The secret of a link is printed in groups of this size."""
+"""The secret of a link is printed in groups of this many characters."""
 
 
 async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
@@ -33,17 +41,19 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "warning": wording.WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
         "is_continuation": circle.continues is not None,
-        "has_room": bool(visit.service.rooms.joined),
-        "has_doors": bool(circle.poster and circle.poster.room),
+        "has_room": bool(visit.service.rooms.joined),  # the owner is in any room
+        "has_doors": bool(circle.poster and circle.poster.room),  # helpers work only through one
         "is_private": circle.group is not None,
-        "can_have_host": can_have_host(visit.service, circle),
+        "can_have_host": can_have_host(visit.service, circle),  # somebody is known who could host
         "is_hosting": is_hosting(visit.service),
-        "has_offered": visit.peer.id in circle.hosts,
+        "has_offered": visit.peer.id in circle.hosts,  # to host this circle's newcomers
         "has_sites": len(circle.sites()) > 1,
         "hosts": circle.poster_hosts(),
         "needs_host": wording.NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
-        "is_local": bool(local_host(poster.host_link)),
+        "is_local": bool(local_host(poster.host_link)),  # it works only on the host's Wi-Fi
+        # The owner could be a host: the system supports it, the circle is private, and they are
+        # not hosted themselves.
         "can_host": HOSTS_MEMBERS and circle.group is not None and not visit.peer.host,
         "wording": wording,
         "faces": await visit.peer.faces(
@@ -61,19 +71,19 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def change_poster(visit: OwnVisit) -> Answer:
-    """Handle the buttons of the poster's page."""
-    circle = circle_at(visit)
+    """Handle the page's buttons: make or revoke the poster, offer to help, or choose helpers."""
+    circle_id = circle_at(visit)
     client = OfflineClient(visit.service)
     match visit.form.get("act"):
         case "make":
-            await read_form(visit, api.MakePoster, "days", circle=circle).call(client)
+            await read_form(visit, api.MakePoster, "days", circle=circle_id).call(client)
         case "revoke":
-            await api.RevokePoster(circle).call(client)
+            await api.RevokePoster(circle_id).call(client)
         case "offer":
-            await read_form(visit, api.OfferHelp, "agrees", circle=circle).call(client)
+            await read_form(visit, api.OfferHelp, "agrees", circle=circle_id).call(client)
         case "choose":
-            await api.ChooseHelpers(circle, ticked(visit)).call(client)
-    return Moved(f"{circle_path(circle)}/poster")
+            await api.ChooseHelpers(circle_id, ticked(visit)).call(client)
+    return Moved(f"{circle_path(circle_id)}/poster")
 
 
 async def show_sheet(visit: OwnVisit) -> Answer:
@@ -81,19 +91,22 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     poster = await _poster(visit)
     link = poster.host_link or poster.link
     path = circle_path(poster.circle)
+    # The sheet has no JSON form (twin), which would give the link's secret to scripts.
     if not link or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
     address, _, secret = poster.link.removeprefix("https://").partition("#")
     circle = await asyncio.to_thread(visit.peer.circles.get, poster.circle)
     data = {
         "title": poster.name,
+        # A name that only private circles know is not printed on a public circle's poster.
         "own_name": await own_name(visit.service, is_public=not (circle and circle.group)),
         "path": path,
         "host": poster.host,
         "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
         "faces": await visit.peer.faces(filter(None, [poster.host]), circle=circle),
-        "standby_link": poster.standby_link,
+        "standby_link": poster.standby_link,  # a second site, for when the host is gone
         "address": address,
+        # A host at a Wi-Fi address has a self-signed certificate.
         "warning": wording.BROWSER_WARNING if local_host(poster.host_link) else None,
         "groups": wrap(secret, GROUP_CHARACTERS),
         "status": wording.poster_status(poster, visit.words),

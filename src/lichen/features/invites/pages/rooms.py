@@ -1,4 +1,9 @@
-"""The page that helps to find a room, and the page of a joined room."""
+"""The page that helps to find a room, and the page of a joined room.
+
+A room is a server that relays connections between peers. Its attendants are the peers that are in
+it now, and an alias is a public link to one member. A room can have a website, to which a member's
+peer signs a browser in.
+"""
 
 from contextlib import suppress
 
@@ -18,14 +23,22 @@ ATTENDANTS_PER_PAGE = 50
 
 
 async def show_rooms(visit: OwnVisit) -> Answer:
-    """Explain rooms, how to find or run one, and what works without."""
-    key = circle_named(visit)
-    circle = await CircleLinks.of(visit.service).describe(key) if key else None
+    """Explain rooms, how to find or run one, and what works without.
+
+    ``?circle`` names the circle to which the owner is about to invite somebody.
+    """
+    circle_id = circle_named(visit)
+    circle = await CircleLinks.of(visit.service).describe(circle_id) if circle_id else None
     return Shown("web/invites/rooms.html", await meeting_places(visit) | {"circle": circle})
 
 
 async def meeting_places(visit: OwnVisit) -> dict[str, object]:
-    """Return where this peer can meet others, and the rooms that followed people have named."""
+    """Return page data on where this peer can meet others. The form for friend links uses it too.
+
+    ``joined`` is the result of an invite that was just used, or None. ``is_public`` and
+    ``is_local`` say whether this peer has a public or a local address. ``suggested`` has the
+    aliases of followed people in rooms that are not joined.
+    """
     service = visit.service
     suggested = await rendezvous.friends_aliases(service)
     joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
@@ -36,41 +49,50 @@ async def meeting_places(visit: OwnVisit) -> dict[str, object]:
         "is_public": bool(rendezvous.own_addresses(service, is_local=False)),
         "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
         "suggested": suggested,
-        "faces": await visit.peer.faces(each.peer for each in (*suggested, joined) if each),
+        "faces": await visit.peer.faces(entry.peer for entry in (*suggested, joined) if entry),
     }
 
 
 async def show_room(
     visit: OwnVisit, error: ApiError | None, done: api.SignInLink | api.AffectedRoom | None = None
 ) -> Answer:
-    """Show a room; ``done`` is the answer to a sign-in or sign-out."""
+    """Show a room, with one page of its attendants, from the index ``?from``.
+
+    ``done`` is the answer to a sign-in or sign-out that was just made.
+    """
     room = _room(visit)
-    asked = visit.query.get("from", "")
-    first = int(asked[:9]) if asked.isdecimal() else 0
-    everybody = attendants_of(visit.service, room.id)
+    from_text = visit.query.get("from", "")
+    first = int(from_text[:9]) if from_text.isdecimal() else 0
+    attendants = attendants_of(visit.service, room.id)
     end = first + ATTENDANTS_PER_PAGE
     data = {
         "room": room_state(visit.service, room),
+        # The failed attempts to connect to the room; empty while it is connected.
         "attempts": [row for row in address_rows(visit) if row.peer == room.id],
-        "attendants": everybody[first:end],
-        "more_from": end if end < len(everybody) else None,
+        "attendants": attendants[first:end],
+        "more_from": end if end < len(attendants) else None,
         "reasons": REASONS,
         "version": _room_version(visit),
-        "faces": await visit.peer.faces([room.id, *(each.peer for each in everybody[first:end])]),
+        "faces": await visit.peer.faces(
+            [room.id, *(attendant.peer for attendant in attendants[first:end])]
+        ),
         "done": done,
     }
     return shown_form(visit, "web/invites/room.html", data, error)
 
 
 async def watch_room(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when somebody arrives, leaves or connects."""
+    """Return a version that changes when somebody arrives, leaves or connects.
+
+    The open page repeats this query, and is refreshed when the version differs from its own.
+    """
     with suppress(ApiError):  # the room has been left
         return {"version": _room_version(visit)}
     return {"version": ""}
 
 
 async def act_in_room(visit: OwnVisit) -> Answer:
-    """Handle the page's buttons. A paired device may only sign in and out."""
+    """Handle the page's buttons. The owner's paired phone (``device``) may only sign in and out."""
     room = _room(visit)
     act = visit.form.get("act", "")
     if visit.device and act not in {"sign-in", "sign-out"}:

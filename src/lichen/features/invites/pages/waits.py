@@ -1,4 +1,18 @@
-"""The page on which a newcomer waits for a circle, after a poster or a friend link."""
+"""The page on which a newcomer waits to get into a circle. ``joining.py`` routes to it.
+
+A newcomer can wait for a circle in several ways, even at once:
+
+- After a short friend link, for its maker to confirm them (``own_requests``).
+- After that, or after a long link, for the circle's key and messages (``CircleLinks``).
+- After a poster (a reusable link), or an open invitation on a Wi-Fi (``is_nearby``), for a member
+  who takes requests ("door", a helper), then for the steward, who admits, and then for the circle's
+  messages (``Applications``).
+- As a member whose peer runs at a host, for those messages alone (``Admissions``).
+
+The last three are ``PendingCircle`` values. The page shows one ``Wait``, and is loaded again when
+the text of ``watch_wait`` changes. A ``code`` is six digits by which the other side recognises the
+newcomer, since anybody can claim a name.
+"""
 
 import asyncio
 
@@ -29,15 +43,16 @@ _OPEN_AGAIN = N_("Ask whoever invited you to do so again.")
 
 
 class Wait(msgspec.Struct, frozen=True):
-    """What a newcomer is told. ``code`` is empty unless somebody may want to compare it."""
+    """What the page tells a newcomer: the state as ``text``, and what to do as ``advice``."""
 
     circle: LinkedCircle
     text: str
     advice: str
     code: str = ""
+    """The six digits; empty unless somebody may want to compare them."""
     has_failed: bool = False
     room: FeedId | None = None
-    """Where the owner, who is a helper and has lost their messages, finds the other members."""
+    """For a helper who has lost their messages: the room (a relay server) with other members."""
 
 
 def waiting_path(circle: MsgId) -> str:
@@ -48,34 +63,41 @@ def waiting_path(circle: MsgId) -> str:
 async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     """Say what is awaited, or lead into the circle."""
     wait = _wait_for(visit, circle)
-    known = await asyncio.to_thread(visit.peer.circles.get, circle)
+    known_circle = await asyncio.to_thread(visit.peer.circles.get, circle)
     # "Stop waiting" can end here too, since the page is loaded again as soon as the wait is over.
-    if wait is None and known is None:
+    if wait is None and known_circle is None:
         return Moved("/circles")
-    if wait is None or (wait.has_failed and known and known.has_joined(visit.peer.id)):
+    # A failed attempt does not matter if the owner has joined in another way.
+    if wait is None or (
+        wait.has_failed and known_circle and known_circle.has_joined(visit.peer.id)
+    ):
         return Moved(circle_path(circle))
     data = {
         "wait": wait,
         "title": await circle_title(visit, wait.circle),
-        "asked": _editable(visit, wait),
+        "asked": _editable_request(visit, wait),
     }
     return Shown("web/invites/waiting.html", data)
 
 
-def _editable(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
-    """Return the request that was made with a poster, while correcting it can help."""
-    found = Applications.of(visit.service).get(wait.circle.id)
-    is_awaited = found and with_removal(visit.service.context, found.circle) == wait.circle
-    row = application_row(found) if found and is_awaited else None
-    return (
-        row if row and not row.is_nearby and row.state in {"door", "steward", "declined"} else None
-    )
+def _editable_request(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
+    """Return the request behind a wait, if it was made with a poster and correcting it can help.
+
+    A declined request can be corrected too: the steward then sees it as a new one.
+    """
+    application = Applications.of(visit.service).get(wait.circle.id)
+    # The wait may be about another attempt for the same circle, such as a friend link.
+    if not application or with_removal(visit.service.context, application.circle) != wait.circle:
+        return None
+    row = application_row(application)
+    is_editable = not row.is_nearby and row.state in {"door", "steward", "declined"}
+    return row if is_editable else None
 
 
 async def watch_wait(visit: OwnVisit) -> JsonValue:
     """Return what is awaited, or null if nothing is."""
-    circle = message_in(visit.query.get("circle", ""))
-    wait = _wait_for(visit, circle) if circle else None
+    circle_id = message_in(visit.query.get("circle", ""))
+    wait = _wait_for(visit, circle_id) if circle_id else None
     return {"text": visit.words.translate(wait.text)} if wait else None
 
 
@@ -87,23 +109,29 @@ async def stop_waiting(visit: OwnVisit, circle: MsgId) -> Answer:
             await api.Refuse(sent.code).call(client)
     await CircleLinks.of(visit.service).forget(circle)
     await Admissions.of(visit.service).forget(circle)
-    if any(each.id == circle for each in visit.peer.circles.pending()):
+    if any(pending.id == circle for pending in visit.peer.circles.pending()):
         await api.CancelApplication(circle).call(client)
     return Moved("/circles")
 
 
-def _wait_for(visit: OwnVisit, circle: MsgId) -> Wait | None:
-    """Return the state of a circle. An attempt that goes on comes before one that has failed."""
-    pending = (each for each in visit.peer.circles.pending() if each.id == circle)
-    waits = [*_confirmation(visit, circle), *(_admission(visit, each) for each in pending)]
+def _wait_for(visit: OwnVisit, circle_id: MsgId) -> Wait | None:
+    """Return the wait to show, or None. An attempt that goes on comes before a failed one."""
+    pending = (candidate for candidate in visit.peer.circles.pending() if candidate.id == circle_id)
+    waits = [
+        *_confirmation_waits(visit, circle_id),
+        *(_pending_wait(visit, candidate) for candidate in pending),
+    ]
     return min(waits, key=lambda wait: wait.has_failed, default=None)
 
 
-def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
-    """Return the wait for the maker of the latest short friend link, unless they have confirmed."""
+def _confirmation_waits(visit: OwnVisit, circle_id: MsgId) -> list[Wait]:
+    """Return the wait for the maker of the latest short friend link into a circle, as a list.
+
+    It is empty if there is no such link, or its maker has confirmed.
+    """
     for sent in reversed(own_requests(visit.service.context)):
         linked = sent.link.circle
-        if linked is None or linked.id != circle:
+        if linked is None or linked.id != circle_id:
             continue
         if sent.state == "waiting":
             name = clean_line(sent.link.name, NAME_CHARACTERS_MAX)
@@ -117,30 +145,35 @@ def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
     return []
 
 
-def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
+def _pending_wait(visit: OwnVisit, pending: PendingCircle) -> Wait:
+    """Return the wait for a pending circle, with the advice that fits it best."""
     if pending.refusal:
         ask_again = _OPEN_AGAIN if pending.is_nearby else ASK_AGAIN
+        # A new link does not help against the steward's decision.
         advice = "" if pending.refusal in ("declined", "removed") else ask_again
         return Wait(pending, pending.status, advice, has_failed=True)
+    # Only a request by poster or open invitation has a code.
     part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
     code = pending.code if pending.awaits == "steward" else ""
-    if fault := part.faults.get(pending.id):
-        return Wait(pending, fault.message, fault.hint, code)
+    if error := part.faults.get(pending.id):
+        return Wait(pending, error.message, error.hint, code)
     if reason := why_unreached(visit.service, pending):
         return Wait(pending, *unreached_texts(reason))
     if pending.is_nearby:
         advice = N_("Tell whoever invited you this number:") if code else N_("Keep Lichen running.")
         return Wait(pending, pending.status, advice, code)
-    if visit.peer.host:
+    if visit.peer.host:  # the host keeps the peer running
         advice = N_("You may be asked for this number:") if code else ""
         return Wait(pending, pending.status, advice, code)
     if code:
         advice = N_("Keep Lichen running. You may be asked for this number:")
         return Wait(pending, pending.status, advice, code)
-    asked = Applications.of(visit.service).get(pending.id)
-    if asked and pending.awaits == "door" and visit.peer.id in asked.doors:
+    application = Applications.of(visit.service).get(pending.id)
+    # The owner is one of the poster's helpers, and is asking after a restore. Nobody else may take
+    # requests, but any member can give them their messages back.
+    if application and pending.awaits == "door" and visit.peer.id in application.doors:
         advice = N_("To get your circle back, connect to a member in the room.")
-        return Wait(pending, pending.status, advice, room=asked.room.peer)
+        return Wait(pending, pending.status, advice, room=application.room.peer)
     if pending.awaits == "door":  # the helpers of a replaced poster may all be gone
         advice = N_("Keep Lichen running. If this takes days, ask a member for a new link.")
         return Wait(pending, pending.status, advice)

@@ -1,4 +1,14 @@
-"""Takes an admitted person into a circle: fetches the stewards, accepts the key, and joins."""
+"""Takes the peer of somebody who was admitted into their circle.
+
+The circle's steward has named them in the minutes, the record of members. Their peer still has to
+fetch the feeds of the circle's creator and stewards, accept the invitation with the key of a
+private circle's group, and publish that it joins.
+
+``enter`` does the last two steps, also for ``applications.py``, where a newcomer's own computer has
+asked. ``Admissions`` is for a hosted member, whose peer runs on a host's computer, and whose host
+has asked for them; see ``host.enter_admitted``. It saves the admission, and calls ``enter`` until
+that succeeds, the member has left, or ``AWAITED_S_MAX`` (90 days) has passed.
+"""
 
 import asyncio
 import time
@@ -21,29 +31,38 @@ from lichen.words import N_
 
 async def has_entered(member: Service, circle: MsgId) -> bool:
     """Return whether a peer has the minutes that admit its owner, and has joined."""
-    found, own = await asyncio.to_thread(member.peer_for("").circles.get, circle), member.keyring.id
-    return found is not None and own in found.members and found.has_joined(own)
+    minutes = await asyncio.to_thread(member.peer_for("").circles.get, circle)
+    own_id = member.keyring.id
+    return minutes is not None and own_id in minutes.members and minutes.has_joined(own_id)
 
 
 async def enter(service: Service, pending: PendingCircle) -> bool:
     """Accept the key and join; return False while messages are missing. Raises ApiError."""
     circles = service.peer_for("").circles
     await circles.folded()
-    if pending.group is not None and await asyncio.to_thread(_is_offered, service, pending):
+    if pending.group is not None and await asyncio.to_thread(
+        _is_invited_to_group, service, pending
+    ):
         await service.groups.accept(pending.group)
     circle = await asyncio.to_thread(circles.get, pending.id)
     if circle is None or service.keyring.id not in circle.members:
         return False
-    if circle.group != pending.group:  # a request must not be more public than was agreed
+    # The owner agreed to what the link said. A circle that is in fact public, or in another group,
+    # would show their joining to other readers.
+    if circle.group != pending.group:
         raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
     await circles.join(circle.id, pending.place)
-    await service.circle_feeds.settle()
+    await service.circle_feeds.settle()  # tell replication of the circle's members now
     return True
 
 
-def _is_offered(service: Service, pending: PendingCircle) -> bool:
+def _is_invited_to_group(service: Service, pending: PendingCircle) -> bool:
+    """Return whether an invitation to the expected group has arrived, even a declined one."""
     invitations = service.groups.invitations(with_declined=True)
-    return any((each.id, each.creator) == (pending.group, pending.creator) for each in invitations)
+    return any(
+        (invitation.id, invitation.creator) == (pending.group, pending.creator)
+        for invitation in invitations
+    )
 
 
 class Admissions(Part):
@@ -54,15 +73,17 @@ class Admissions(Part):
         self._service = service
 
     async def start(self) -> None:
-        """Go on with the saved admissions."""
+        """Start the loop that enters the circles, if admissions are saved and it is not running."""
         if admissions(self._context) and not self._loops.is_running:
-            self._seek()
+            self._seek_steward_feeds()
             self.keep_running("admissions", N_("Requests to join"), self._watch)
 
     async def begin(self, new: Admission) -> None:
         """Save an admission, and enter in the background. Raises ApiError."""
-        saved = {each.circle.id: each.stewards for each in admissions(self._context)}
-        if saved.get(new.circle.id) != new.stewards:
+        saved_stewards = {
+            admission.circle.id: admission.stewards for admission in admissions(self._context)
+        }
+        if saved_stewards.get(new.circle.id) != new.stewards:
             await self._save(new.circle.id, new)
         await self.start()
 
@@ -72,18 +93,22 @@ class Admissions(Part):
 
     async def _watch(self) -> None:
         while waiting := admissions(self._context):
+            # Get the event first, so that messages which arrive during the steps are not missed.
             checked = self._service.circle_feeds.next_check()
-            for each in waiting:
+            for admission in waiting:
                 try:
                     with store_errors(), automatic():
-                        await self._step(each.circle)
+                        await self._step(admission.circle)
                 except ApiError as error:
                     log.info("admission-postponed", reason=error.slug)
             await wait_at_most(RETRY_S, checked.wait())
 
     async def _step(self, pending: PendingCircle) -> None:
+        """Try once to enter a circle, and forget the admission if that is done or pointless."""
+        # While the peer catches up on its circles, joining would be refused. The key is accepted
+        # even then, so that the group's messages are decrypted as they arrive.
         if self._context.catch_up.progress is not None and await self._has_key(pending):
-            return  # joining would be refused
+            return
         circle = await asyncio.to_thread(self._service.peer_for("").circles.get, pending.id)
         has_left = circle is not None and self._context.keyring.id in circle.leavers()
         is_over = has_left or time.time() > pending.accepted_s + AWAITED_S_MAX
@@ -93,18 +118,24 @@ class Admissions(Part):
     async def _has_key(self, pending: PendingCircle) -> bool:
         return pending.group in await asyncio.to_thread(self._service.groups.memberships.joined)
 
-    def _seek(self) -> None:
+    def _seek_steward_feeds(self) -> None:
+        """Fetch the feeds with the minutes and keys, of any size, hidden from strangers."""
         saved = admissions(self._context)
-        feeds = {feed: inf for each in saved for feed in (each.circle.creator, *each.stewards)}
+        feeds = {
+            feed: inf
+            for admission in saved
+            for feed in (admission.circle.creator, *admission.stewards)
+        }
         self._context.shell.deliver(FeedsSought("admissions", feeds, inf, is_private=True))
 
-    async def _save(self, key: MsgId, admission: Admission | None) -> None:
+    async def _save(self, circle_id: MsgId, admission: Admission | None) -> None:
+        """Replace the saved admission to a circle, or delete it with None. Raises ApiError."""
         context = self._context
-        others = [each for each in admissions(context) if each.circle.id != key]
+        others = [other for other in admissions(context) if other.circle.id != circle_id]
         value = to_json([*others, admission] if admission else others) or None
         with store_errors():
             saved = context.store.local.set_setting(ADMISSIONS, value, is_durable=True)
-            self._seek()
+            self._seek_steward_feeds()
             self._service.circle_feeds.wake()
             context.hub.notify("invite")
             await asyncio.shield(asyncio.wrap_future(saved))

@@ -1,11 +1,21 @@
-"""The newcomer's side of a poster.
+"""The newcomer's side of a poster: asks to join a circle, waits for the answer, and joins.
+
+A poster is a reusable link for asking to join a circle. The circle's steward admits people, and
+records that in the minutes. Helpers (``doors`` in saved data) are the members whose peers take
+requests and forward them to the steward. They are reached through a room, a relay server.
 
     newcomer   gives a signed request to every helper that is online, and repeats that
-    helper       says "admitted" once the minutes do, names the stewards, and gives a room invite
+    helper     says "admitted" once the minutes do, names the stewards, and gives a room invite
     newcomer   fetches their feeds from the helper, accepts the key, and publishes ``circle-member``
 
-With the poster of a host, that host is the only helper, and is asked and dialled at its site.
-With an open invitation it is the steward, at an address on the local network.
+With the poster of a host, that host is the only helper, and is asked and dialled at its website.
+With an open invitation (``is_nearby``) it is the steward, at an address on the local network.
+``Application.room`` then holds that address in place of a room's.
+
+An application is the saved request with its progress. Its ``circle.awaits`` is "door" until a
+helper has the request, "steward" until admission, and then "circle". ``join.ask`` and
+``nearby/newcomer.py`` create one, and call ``Applications.begin``. It then has two tasks: one asks
+the helpers in rounds, and the other joins when the circle's messages arrive.
 
 Nothing is published or fetched before admission, and nobody is followed. Every step can be
 repeated. No task runs without an application.
@@ -58,58 +68,76 @@ from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 PAUSE_S_MIN = 0.5
+"""The time between the starts of two rounds. It doubles while nothing changes."""
 PAUSE_S_MAX = 15.0
-"""Between the starts of two rounds. A helper holds its answer for longer, so none is missed."""
+"""The longest such time. A helper holds its answer for 20 s, so a call stays open."""
 DECLINED_PAUSE_S_MAX = 600.0
-"""The same after a decline, which a steward rarely takes back."""
+"""The longest such time after "declined" or "moved", which rarely change again."""
 STRAGGLERS_S = 2.0
-"""How long other helpers are waited for, once one has taken a new request."""
+"""How long other helpers are waited for, once one has taken or decided a request."""
 WITHDRAWAL_S_MAX = 3.0
 """How long the owner waits while the steward of an open invitation is told of a withdrawal."""
 REFUSALS: tuple[Refusal, ...] = ("declined", "moved", "revoked", "expired", "full")
-"""In the order in which they count, if helpers give several."""
+"""If helpers give different refusals, the first in this order counts.
+
+"moved" means that the steward's deputy has continued the circle as a new one.
+"""
 Replies = Mapping[FeedId, HelperReply]
+"""The replies of one round, by helper. A helper that gave none is missing."""
 
 
 def after_replies(application: Application, replies: Replies, now_ms: float) -> Application:
-    """Return an application after a round. Helpers can disagree, since some may be behind."""
+    """Return an application as it stands after the replies of one round.
+
+    Helpers can disagree, since some may lack the steward's latest messages, or be full. So
+    "admitted" counts before "declined", that before "waiting", and that before the other refusals.
+    """
     circle = application.circle
-    states = {each.state for each in replies.values()}
-    refusal = next((each for each in REFUSALS if each in states), None)
+    states = {reply.state for reply in replies.values()}
+    refusal = next((state for state in REFUSALS if state in states), None)
     if "admitted" in states:
         circle = replace(circle, awaits="circle", refusal=None)
         return replace(application, circle=circle, stewards=_stewards(application, replies))
+    # A decline stays until an admission: a helper that does not know of it still says "waiting".
     if "declined" in (refusal, circle.refusal):
         circle = replace(circle, awaits="steward", refusal="declined")
     elif "waiting" in states:
         circle = replace(circle, awaits="steward", refusal=None)
     elif circle.is_nearby:  # the steward is the only helper, so their refusal is final
-        is_late = now_ms > application.until_ms
-        circle = replace(
-            circle, refusal=refusal or circle.refusal or ("expired" if is_late else None)
-        )
+        expiry: Refusal | None = "expired" if now_ms > application.until_ms else None
+        circle = replace(circle, refusal=refusal or circle.refusal or expiry)
     elif "moved" in (refusal, circle.refusal):
         circle = replace(circle, refusal="moved")
-    elif circle.awaits == "door":
+    elif circle.awaits == "door":  # no helper has the request, so it ends with the poster
         is_late = now_ms > application.until_ms
         circle = replace(circle, refusal=refusal or ("expired" if is_late else None))
     elif now_ms > application.until_ms + GRACE_MS:
-        # Until then the request counts, since a helper that is offline has taken it in time.
+        # A helper took the request in time, and the steward can answer it until ``GRACE_MS`` after
+        # the poster's expiry. Before then, the refusals of other helpers are ignored.
         circle = replace(circle, refusal=refusal)
     return replace(application, circle=circle)
 
 
 def _stewards(application: Application, replies: Replies) -> tuple[FeedId, ...]:
-    """Add the stewards that helpers name. None is dropped, so the limit holds for all rounds."""
-    named = [*application.stewards]
-    for each in replies.values():
-        if each.state == "admitted":
-            named += [feed for feed in (each.steward, *each.former) if is_feed_id(feed)]
-    return tuple(dict.fromkeys(named))[:STEWARDS_MAX]
+    """Return the stewards known so far, plus those that the "admitted" replies name.
+
+    None is dropped, so a helper cannot exceed ``STEWARDS_MAX`` feeds by naming others in each
+    round.
+    """
+    stewards = [*application.stewards]
+    for reply in replies.values():
+        if reply.state == "admitted":
+            stewards += [feed for feed in (reply.steward, *reply.former) if is_feed_id(feed)]
+    return tuple(dict.fromkeys(stewards))[:STEWARDS_MAX]
 
 
 def _wants(application: Application, *, may_wait: bool) -> str:
-    """Return what a round asks of the helpers. Only an open request uses their held calls."""
+    """Return the ``wants`` of a round's calls.
+
+    "invite" asks only for an invite to the room. "news" lets a helper hold its answer until the
+    steward decides. A helper holds few calls at once, so only a delivered, undecided request uses
+    that. "" asks for the state at once.
+    """
     if application.has_joined:
         return "invite"
     is_open = application.circle.awaits == "steward" and not application.circle.refusal
@@ -124,70 +152,84 @@ class Applications(Part):
         self._service = service
         self._peer = service.peer_for("")
         self._tasks: dict[MsgId, list[asyncio.Task[None]]] = {}
+        """The asking and the entering task of each application, by the id of the circle."""
         self.faults: dict[str, ApiError] = {}
-        """Why the last step failed, by the id of the circle."""
+        """Why the last step failed, by the id of the circle. The waiting page shows it."""
 
     async def start(self) -> None:
         """Resume the applications of an earlier run."""
-        for each in applications(self._context):
-            self._seek()
-            self._resume(each.circle.id)
+        for application in applications(self._context):
+            self._seek_steward_feeds()
+            self._resume(application.circle.id)
 
     async def close(self) -> None:
         """Cancel the tasks. The applications stay saved."""
-        for key in [*self._tasks]:
-            await self._stop(key)
+        for circle_id in [*self._tasks]:
+            await self._stop(circle_id)
 
     async def on_sync(self) -> object:
-        """Take each step once, and return how far the applications have come."""
-        for key in [each.circle.id for each in applications(self._context)]:
-            with self._attempt(key):
-                await self._round(key, may_wait=False)
-            with self._attempt(key):
-                await self._enter(key)
+        """Take each step once for ``lichen sync``, which calls this until the result repeats."""
+        for circle_id in [application.circle.id for application in applications(self._context)]:
+            with self._attempt(circle_id):
+                await self._round(circle_id, may_wait=False)
+            with self._attempt(circle_id):
+                await self._enter(circle_id)
         return applications(self._context)
 
-    def get(self, key: str) -> Application | None:
-        """Return the application to a circle."""
-        return next((each for each in applications(self._context) if each.circle.id == key), None)
+    def get(self, circle_id: str) -> Application | None:
+        """Return the saved application to a circle; None if there is none."""
+        return next(
+            (saved for saved in applications(self._context) if saved.circle.id == circle_id), None
+        )
 
     async def begin(self, new: Application) -> Application:
-        """Ask the helpers, and go on in the background. Raises ApiError if they refuse."""
+        """Ask the helpers once, and go on in the background. Raises ApiError if they refuse.
+
+        ``new`` replaces an earlier application to the circle, which an ApiError puts back.
+        """
+        # Joining signs a message later. A warning that is due before the owner's first message
+        # after a restore has to come now.
         require_warning(self._context.store)
-        key = new.circle.id
+        circle_id = new.circle.id
         async with self._context.lock("apply"):
-            await self._stop(key)
+            await self._stop(circle_id)
             try:
-                return await self._begin(new, self.get(key))
+                return await self._begin(new, self.get(circle_id))
             finally:
-                self._resume(key)
+                self._resume(circle_id)
 
     async def _begin(self, new: Application, old: Application | None) -> Application:
-        key = new.circle.id
+        """Save ``new``, run its first round, and return it as it then stands."""
+        circle_id = new.circle.id
         is_repeated = old is not None and (old.request, old.room) == (new.request, new.room)
+        # The same request keeps its progress. Whether the owner has joined is checked below.
         if old is not None and is_repeated and not old.circle.refusal:
             new = replace(old, has_joined=False)
         elif old is not None and old.room == new.room:
+            # The room may have been entered only for the earlier request.
             new = replace(new, had_room=old.had_room)
         if old is not None and old.request == new.request and old.circle.refusal == "declined":
             # Only the steward knows of a decline, so a helper would say that it waits.
             new = replace(new, circle=replace(new.circle, refusal="declined"))
-        self._context.shell.automatic.allow_link(key)
+        # After a restore, background work signs nothing. But the owner has asked to join.
+        self._context.shell.automatic.allow_link(circle_id)
         try:
-            await self._save(key, new)
+            await self._save(circle_id, new)
             replies = await self._ask_helpers(new, "")
-            self._note_removal(key, replies)
+            self._record_removal(circle_id, replies)
             new = after_replies(new, replies, time.time() * 1000)
-            if (new.circle.awaits == "circle" or not replies) and await self._has_joined(key):
+            # A member can use the poster too, to get an invite to its room.
+            is_admitted_or_unanswered = new.circle.awaits == "circle" or not replies
+            if is_admitted_or_unanswered and await self._has_joined(circle_id):
                 new = replace(new, circle=replace(new.circle, refusal=None), has_joined=True)
             self._raise_refusal(new.circle)
         except ApiError:
-            await self._save(key, old)
+            await self._save(circle_id, old)
             await self._leave_room(new)
             raise
-        await self._save(key, new)
+        await self._save(circle_id, new)
         if new.has_joined:  # a member who offers to be a helper is told next whether that works
-            with self._attempt(key):
+            with self._attempt(circle_id):
                 await self._meet_helpers(new, replies)
         return new
 
@@ -206,74 +248,100 @@ class Applications(Part):
                     await asyncio.wait_for(withdrawal, WITHDRAWAL_S_MAX)
 
     async def _leave_room(self, application: Application) -> None:
+        """Leave a room that was entered only for this application.
+
+        The owner stays if they were in it before, if another application needs it, or if they have
+        joined it by a link since, which sets ``website``.
+        """
         rooms = self._service.rooms
-        key = application.room.peer
-        is_needed = any(each.room.peer == key for each in applications(self._context))
-        room = rooms.joined.get(key)
+        room_id = application.room.peer
+        is_needed = any(other.room.peer == room_id for other in applications(self._context))
+        room = rooms.joined.get(room_id)
         if room and not (application.had_room or is_needed or room.website):
             await rooms.leave(room)
 
-    def _resume(self, key: MsgId) -> None:
+    def _resume(self, circle_id: MsgId) -> None:
         title = N_("Requests to join")
-        self._tasks[key] = [
-            self._loops.start("poster-asking", title, partial(self._keep_asking, key)),
-            self._loops.start("poster-entering", title, partial(self._keep_entering, key)),
+        self._tasks[circle_id] = [
+            self._loops.start("poster-asking", title, partial(self._keep_asking, circle_id)),
+            self._loops.start("poster-entering", title, partial(self._keep_entering, circle_id)),
         ]
 
-    async def _stop(self, key: MsgId) -> None:
-        tasks = self._tasks.pop(key, [])
-        for each in tasks:
-            each.cancel()
+    async def _stop(self, circle_id: MsgId) -> None:
+        tasks = self._tasks.pop(circle_id, [])
+        for task in tasks:
+            task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        self.faults.pop(key, None)
+        self.faults.pop(circle_id, None)
 
-    def _active(self, key: MsgId) -> Application | None:
-        """Return an application that can still succeed. A steward can reconsider, or come back."""
-        found = self.get(key)
-        if found is None or found.circle.refusal is None:
-            return found
-        is_recent = time.time() < found.circle.accepted_s + AWAITED_S_MAX
-        return found if found.circle.refusal in ("declined", "moved") and is_recent else None
+    def _still_asking(self, circle_id: MsgId) -> Application | None:
+        """Return the application to a circle, or None if there is none that can still succeed.
+
+        After "declined" a steward can reconsider, and after "moved" come back. So those two are
+        asked again, for ``AWAITED_S_MAX`` from the request.
+        """
+        application = self.get(circle_id)
+        if application is None or application.circle.refusal is None:
+            return application
+        is_recent = time.time() < application.circle.accepted_s + AWAITED_S_MAX
+        return (
+            application
+            if application.circle.refusal in ("declined", "moved") and is_recent
+            else None
+        )
 
     @contextmanager
-    def _attempt(self, key: MsgId) -> Iterator[None]:
+    def _attempt(self, circle_id: MsgId) -> Iterator[None]:
+        """Run a background step. An ApiError is kept in ``faults``, and not raised."""
         try:
-            with store_errors(), automatic(key):
+            with store_errors(), automatic(circle_id):
                 yield
         except ApiError as error:
-            self.faults[key] = error
+            self.faults[circle_id] = error
             self._context.hub.notify("invite")
 
-    # The helpers
+    # Asking the helpers
 
-    async def _keep_asking(self, key: MsgId) -> None:
+    async def _keep_asking(self, circle_id: MsgId) -> None:
         pause_s = PAUSE_S_MIN
-        while before := self._active(key):
-            began = time.monotonic()
-            with self._attempt(key):
-                await self._round(key, may_wait=True)
+        while before := self._still_asking(circle_id):
+            began_s = time.monotonic()
+            with self._attempt(circle_id):
+                await self._round(circle_id, may_wait=True)
             longest_s = DECLINED_PAUSE_S_MAX if before.circle.refusal else PAUSE_S_MAX
-            pause_s = min(2 * pause_s, longest_s) if self.get(key) == before else PAUSE_S_MIN
-            await asyncio.sleep(began + pause_s - time.monotonic())
+            pause_s = min(2 * pause_s, longest_s) if self.get(circle_id) == before else PAUSE_S_MIN
+            await asyncio.sleep(began_s + pause_s - time.monotonic())
 
-    async def _round(self, key: MsgId, *, may_wait: bool) -> None:
-        if (asked := self._active(key)) is None:
-            return
-        if asked.has_joined and (self._is_in_room(asked) or not await self._is_wanted(asked)):
-            await self._save(key, None)
-            return
-        replies = await self._ask_helpers(asked, _wants(asked, may_wait=may_wait))
-        self._note_removal(key, replies)
-        if (current := self.get(key)) and not current.has_joined:
-            await self._save(key, after_replies(current, replies, time.time() * 1000))
-        await self._meet_helpers(asked, replies)
+    async def _round(self, circle_id: MsgId, *, may_wait: bool) -> None:
+        """Ask the helpers once, save the new state, and connect to those who say "admitted".
 
-    def _note_removal(self, key: MsgId, replies: Replies) -> None:
+        With ``may_wait``, helpers may hold their answers until the steward decides.
+        """
+        if (application := self._still_asking(circle_id)) is None:
+            return
+        # After joining, an application remains only to get the owner an invite to the room.
+        if application.has_joined and (
+            self._is_in_room(application) or not await self._still_needs_room_invite(application)
+        ):
+            await self._save(circle_id, None)
+            return
+        replies = await self._ask_helpers(application, _wants(application, may_wait=may_wait))
+        self._record_removal(circle_id, replies)
+        # Read it again: the entering task may have changed or ended it during the calls.
+        if (current := self.get(circle_id)) and not current.has_joined:
+            await self._save(circle_id, after_replies(current, replies, time.time() * 1000))
+        await self._meet_helpers(application, replies)
+
+    def _record_removal(self, circle_id: MsgId, replies: Replies) -> None:
+        """Remember whether the declining helpers say that a steward has removed the owner.
+
+        The owner's peer may lack the minutes that say so. Pages then say "removed", not "declined".
+        """
         declines = [reply for reply in replies.values() if reply.state == "declined"]
         if any(reply.is_removed for reply in declines):
-            self._context.removed_from.add(key)
+            self._context.removed_from.add(circle_id)
         elif declines:
-            self._context.removed_from.discard(key)
+            self._context.removed_from.discard(circle_id)
 
     def is_removed(self, circle: PendingCircle) -> bool:
         """Return whether a request was declined, and a steward has removed the owner before."""
@@ -291,32 +359,43 @@ class Applications(Part):
             if reply.state == "admitted":
                 await self._meet(application, helper)
 
-    async def _is_wanted(self, application: Application) -> bool:
-        """Return whether the room keeps the link, and a member has left neither circle nor room."""
+    async def _still_needs_room_invite(self, application: Application) -> bool:
+        """Return whether an owner who has joined should go on asking for an invite to the room.
+
+        That ends when the room deletes the poster's link, or the owner leaves the room or circle.
+        """
         circles = self._peer.circles
         is_over = time.time() * 1000 > application.until_ms + GRACE_MS
         if is_over or application.room.peer not in self._service.rooms.joined:
             return False
         await circles.folded()
+        # While the circles are not fully indexed, a missing membership proves nothing.
         return not circles.is_complete() or await self._has_joined(application.circle.id)
 
     async def _find_helpers(self, application: Application) -> list[FeedId]:
-        """Enter the room, and return the helpers to try. Raises ApiError."""
+        """Enter the room, and return the helpers to try. Raises ApiError.
+
+        These are the helpers in the link, then those that the room lists, except the owner and
+        blocked people.
+        """
         service = self._service
-        own = self._peer.id
+        own_id = self._peer.id
         listed: list[FeedId] = []
-        # A restricted room keeps few guests, so this also registers again. The link may be gone.
+        # This also registers the owner as a guest again, since a restricted room keeps few guests.
+        # If it fails, as when the room has deleted the link, the link's own helpers remain.
         with suppress(ApiError):
             http = service.http_client
             short = application.short
-            listed = await websites.find_helpers(http, short, own, application.tag)
+            listed = await websites.find_helpers(http, short, own_id, application.tag)
         if joined := service.rooms.joined.get(application.room.peer):
             await service.rooms.enter(joined)
         else:
             await service.rooms.join(application.room)
         self._clear_fault(application)
         helpers = dict.fromkeys((*application.doors, *listed))
-        usable = [each for each in helpers if each != own and self._peer.relation(each) != BLOCKS]
+        usable = [
+            feed for feed in helpers if feed != own_id and self._peer.relation(feed) != BLOCKS
+        ]
         return usable[:HELPERS_ASKED_MAX]
 
     def _clear_fault(self, application: Application) -> None:
@@ -332,47 +411,60 @@ class Applications(Part):
         return {application.room.peer: reply} if reply else {}
 
     async def _ask_steward(self, application: Application, wants: str) -> Replies:
-        """Ask the steward of an open invitation, and save the address that has answered."""
+        """Ask the steward of an open invitation, and save the address that has answered.
+
+        Several addresses are tried, since the steward's may have changed.
+        """
         steward = application.room.peer
         for address in steward_addresses(self._service, application):
-            moved = replace(application, room=PeerAddress(address, steward))
-            if (reply := await self._call(moved, steward, wants)) is None:
+            at_address = replace(application, room=PeerAddress(address, steward))
+            if (reply := await self._call(at_address, steward, wants)) is None:
                 continue
             if current := self.get(application.circle.id):
-                await self._save(current.circle.id, replace(current, room=moved.room))
+                await self._save(current.circle.id, replace(current, room=at_address.room))
             self._clear_fault(application)
             return {steward: reply}
         return {}
 
     async def _ask_helpers(self, application: Application, wants: str) -> Replies:
-        """Ask all helpers at once, until one has what is wanted. Raises ApiError."""
+        """Ask all helpers at once, and return the replies that came in time. Raises ApiError.
+
+        With ``wants`` "news", the first decision ends the round. Otherwise the round ends
+        ``STRAGGLERS_S`` after the latest reply that has taken or decided the request. Without such
+        a reply, every call is awaited.
+        """
         if application.circle.is_nearby:
             return await self._ask_steward(application, wants)
         if isinstance(link := application.link, SiteLink):
             return await self._ask_site(application, link, wants)
         replies: dict[FeedId, HelperReply] = {}
 
-        async def ask(helper: FeedId, limit: asyncio.Timeout) -> None:
-            if (reply := await self._call(application, helper, wants)) is None or limit.expired():
+        async def ask(helper: FeedId, deadline: asyncio.Timeout) -> None:
+            reply = await self._call(application, helper, wants)
+            if reply is None or deadline.expired():  # an expired timeout cannot be rescheduled
                 return
-            replies[helper], now = reply, asyncio.get_running_loop().time()
-            is_news = reply.state in ("admitted", "declined")
-            if wants == "news" and is_news:
-                limit.reschedule(now)
-            elif wants != "news" and (is_news or reply.state == "waiting"):
-                limit.reschedule(now + STRAGGLERS_S)
+            replies[helper] = reply
+            now = asyncio.get_running_loop().time()
+            is_decided = reply.state in ("admitted", "declined")
+            if wants == "news" and is_decided:
+                deadline.reschedule(now)
+            elif wants != "news" and (is_decided or reply.state == "waiting"):
+                deadline.reschedule(now + STRAGGLERS_S)
 
         helpers = await self._find_helpers(application)
         with suppress(TimeoutError):
-            async with asyncio.timeout(None) as limit, asyncio.TaskGroup() as tasks:
+            async with asyncio.timeout(None) as deadline, asyncio.TaskGroup() as tasks:
                 for helper in helpers:
-                    tasks.create_task(ask(helper, limit))
+                    tasks.create_task(ask(helper, deadline))
         return replies
 
     async def _call(
         self, application: Application, helper: FeedId, wants: str
     ) -> HelperReply | None:
-        """Return the reply of a helper; None if it is offline, cannot publish, or is none."""
+        """Call ``invite.use`` at a helper, with the key that the link's seed gives.
+
+        Return None if the peer is offline, cannot publish, is no helper, or answers nonsense.
+        """
         options = application.request.fields()
         if application.circle.is_nearby:
             address = application.room.address
@@ -380,8 +472,10 @@ class Applications(Part):
         else:
             address = tunnel_address(application.room.peer, helper)
         with suppress(ApiError, ValueError, RecursionError):
-            host = PeerAddress(address, helper)
-            answer = await redeem(self._context, host, application.seed, "", **options, wants=wants)
+            target = PeerAddress(address, helper)
+            answer = await redeem(
+                self._context, target, application.seed, "", **options, wants=wants
+            )
             return msgspec.json.decode(answer, type=HelperReply)
         return None
 
@@ -389,7 +483,8 @@ class Applications(Part):
         """Become a member of the room if a helper can invite, and connect to the helper."""
         room = application.room
         if application.circle.is_nearby:
-            # The address is not saved, since it leads to somebody else on every other network.
+            # Without ``autoconnect``, the address stays out of the saved address book. On every
+            # other network it leads to somebody else.
             steward = (self.get(application.circle.id) or application).room
             entry = events.Address(
                 steward.address, helper, autoconnect=False, source=events.FROM_LAN
@@ -415,55 +510,72 @@ class Applications(Part):
             return True
         return self._context.shell.core.room(application.room.peer).metadata.membership
 
-    # The circle
+    # Entering the circle
 
-    async def _keep_entering(self, key: MsgId) -> None:
-        while (found := self.get(key)) and not found.has_joined:
+    async def _keep_entering(self, circle_id: MsgId) -> None:
+        while (application := self.get(circle_id)) and not application.has_joined:
+            # Get the event first, so that messages which arrive during the step are not missed.
             checked = self._service.circle_feeds.next_check()
-            with self._attempt(key):
-                await self._enter(key)
-            await wait_at_most(None if found.circle.refusal else RETRY_S, checked.wait())
+            with self._attempt(circle_id):
+                await self._enter(circle_id)
+            await wait_at_most(None if application.circle.refusal else RETRY_S, checked.wait())
 
-    async def _enter(self, key: MsgId) -> None:
+    async def _enter(self, circle_id: MsgId) -> None:
         """Accept the key and join, as far as the messages for that are here."""
-        found = self.get(key)
-        if found is None or found.has_joined:
+        application = self.get(circle_id)
+        if application is None or application.has_joined:
             return
-        if found.circle.refusal:
-            if await self._has_joined(key):  # admitted in another way
-                await self._save(key, None)
+        if application.circle.refusal:
+            if await self._has_joined(circle_id):  # admitted in another way
+                await self._save(circle_id, None)
             return
-        # One "admitted" is enough, even if a helper that is behind has said "waiting" since.
-        if not found.stewards:
-            if found.circle.awaits == "door" and await self._has_joined(key):  # the feed is back
-                await self._finish(found)
+        # Test ``stewards`` and not ``awaits``: one "admitted" is enough, even if a helper that is
+        # behind has said "waiting" since.
+        if not application.stewards:
+            # No helper has answered, but the owner is a member: their restored feed has come back.
+            if application.circle.awaits == "door" and await self._has_joined(circle_id):
+                await self._finish(application)
             return
-        if await enter(self._service, found.circle):
-            await self._finish(found)
+        if await enter(self._service, application.circle):
+            await self._finish(application)
 
-    async def _finish(self, found: Application) -> None:
-        key = found.circle.id
-        self.faults.pop(key, None)
-        await self._save(key, None if self._is_in_room(found) else replace(found, has_joined=True))
+    async def _finish(self, application: Application) -> None:
+        """Delete an application after joining, or keep it until the room's invite has come."""
+        circle_id = application.circle.id
+        self.faults.pop(circle_id, None)
+        await self._save(
+            circle_id,
+            None if self._is_in_room(application) else replace(application, has_joined=True),
+        )
 
-    async def _has_joined(self, key: MsgId) -> bool:
-        return await has_entered(self._service, key)
+    async def _has_joined(self, circle_id: MsgId) -> bool:
+        return await has_entered(self._service, circle_id)
 
-    def _seek(self) -> None:
-        """Fetch the feeds with the minutes and keys, without showing that to strangers."""
-        admitted = [each for each in applications(self._context) if each.is_entering]
-        feeds = {feed: inf for each in admitted for feed in (each.circle.creator, *each.stewards)}
+    def _seek_steward_feeds(self) -> None:
+        """Fetch the feeds with the minutes and keys of the circles that have admitted the owner.
+
+        They have no size limit (``inf``), and strangers are not shown that this peer wants them.
+        """
+        admitted = [
+            application for application in applications(self._context) if application.is_entering
+        ]
+        feeds = {
+            feed: inf
+            for application in admitted
+            for feed in (application.circle.creator, *application.stewards)
+        }
         self._context.shell.deliver(events.FeedsSought("posters", feeds, inf, is_private=True))
 
-    async def _save(self, key: MsgId, application: Application | None) -> None:
-        if application == self.get(key):
+    async def _save(self, circle_id: MsgId, application: Application | None) -> None:
+        """Replace the saved application to a circle, or delete it with None. Raises ApiError."""
+        if application == self.get(circle_id):
             return
         context = self._context
-        others = [each for each in applications(context) if each.circle.id != key]
+        others = [other for other in applications(context) if other.circle.id != circle_id]
         value = to_json([*others, application] if application else others) or None
         with store_errors():
             saved = context.store.local.set_setting(APPLICATIONS, value, is_durable=True)
-            self._seek()
+            self._seek_steward_feeds()
             self._service.circle_feeds.wake()
             context.hub.notify("invite")
             await asyncio.shield(asyncio.wrap_future(saved))
@@ -477,5 +589,5 @@ def refusal_error(refusal: Refusal, *, is_nearby: bool) -> ApiError:
         hint = N_("Ask whoever invited you to do so again.")
     else:
         hint = N_("Ask a member for a new poster.")
-    words = state_text(refusal, is_nearby=is_nearby)
-    return ApiError("limit" if refusal == "full" else "refused", words, hint)
+    message = state_text(refusal, is_nearby=is_nearby)
+    return ApiError("limit" if refusal == "full" else "refused", message, hint)

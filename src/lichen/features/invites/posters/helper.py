@@ -1,6 +1,21 @@
-"""A member's side of a poster: takes requests, and tells newcomers what became of them.
+"""A helper's side of a poster: takes requests to join, and tells newcomers what became of them.
 
-The minutes say who is a helper, and the own feed what was forwarded, so nothing else is saved.
+A poster is a reusable link for asking to join a circle. The circle's steward admits people, and
+records that in the minutes. The steward's computer is often off, so up to two more members are
+helpers, and forward each request to the steward in a private message. The steward is a helper too,
+and sends that message to themselves. The minutes say who is a helper, and the own feed what was
+forwarded, so nothing else is saved.
+
+Newcomers repeat their call until it is decided (``applications.py``). It arrives at:
+
+    use      from a computer that dials through a room (a relay server), with the poster's key
+    reply    from a computer that asks at the website of a host (``is_at_site``)
+    take     from a host, for a phone user whose key and peer it will keep (``is_hosted``)
+    report   from a computer that has used the steward's open invitation on a Wi-Fi
+
+In the background, ``take_steps`` publishes what an admission, a decline or a hand-over to a new
+steward (the heir) has left to do. The "core" is the part of the peer that decides on connections.
+It learns of new members, its ``fellows``, some time after the minutes name them.
 """
 
 import asyncio
@@ -30,53 +45,66 @@ from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 HOLD_S = 20.0
-"""How long the answer "waiting" is held back, so that an admission can be told at once."""
+"""How long the answer "waiting" is held back, so that a decision can be told at once."""
 HELD_MAX = 20
-"""Answers that are held at once. A room opens 32 tunnels of strangers to one member."""
+"""The most answers held at once.
+
+It leaves free some of the 32 tunnels that a room gives strangers.
+"""
 RETRY_S = 5.0
-"""Between attempts to publish, which can become possible without a new message."""
+"""The pause between attempts to publish, which can become possible without a new message."""
 INVITE_S = 86_400.0
 """How long a newcomer is given the same room invite: a member may have only 50 open ones."""
 DECLINED_PER_MESSAGE = 40
-"""The signatures that fit into one message to a host."""
+"""How many signatures of declined requests fit into one message to a host."""
 OUTDATED = "Update Lichen to use this poster"
-"""The refusal of a call without a signature. Earlier versions show it."""
+"""The refusal of a call without a signature, which a Lichen without posters makes and shows."""
 
 State = Literal["waiting", "admitted"] | Refusal
+"""What has become of a request.
+
+The refusal "moved" means that a deputy has continued the circle.
+"""
 
 
 class HelperReply(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The answer to ``invite.use`` for a poster. Only a member learns who the stewards are."""
+    """The answer to ``invite.use`` for a poster. Only "admitted" names the stewards."""
 
     state: State
     steward: FeedId | None = None
     former: tuple[FeedId, ...] = ()
     """The earlier stewards, whose feeds have the earlier minutes."""
     invite: str = ""
+    """An invite to the poster's room, if an admitted caller wants one and the room gives it."""
     is_removed: bool = False
     """The state is ``declined``, and a steward has removed the caller, who may not know that."""
 
 
 class Helper(Part):
-    """Answers for the posters of the circles in which the owner is a helper (``guests.Host``)."""
+    """Answers for the posters of the circles in which the owner is a helper (a ``guests.Host``)."""
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._service = service
         self._peer = service.peer_for("")
         self._circles: dict[FeedId, Circle] = {}
-        """The circle of each poster that this peer answers for."""
+        """The circle of each poster that this peer answers for, by the poster's key.
+
+        Replaced and revoked posters are included, since their earlier requests still count.
+        """
         self._held: set[asyncio.Event] = set()
+        """One event for each held answer. Setting it has the request checked again."""
         self._invites: dict[tuple[FeedId, FeedId], tuple[str, float]] = {}
+        """For a room and a newcomer: the invite that they were given, and when it was made."""
         self._is_closed = False
         self.has_invitations = False
         """The owner has opened an invitation, and so may admit people without any poster."""
         self.rooms = RoomListings(service.context)
-        self._return = RoomReturn(service)
+        self._room_return = RoomReturn(service)
         FriendLinks.of(service).guests.helper = self
 
     async def start(self) -> None:
-        """Follow the minutes."""
+        """Start the loop that refreshes, and publishes what is due, whenever a circle changes."""
         self.keep_running("poster-helper", N_("Requests to join"), self._watch)
 
     async def close(self) -> None:
@@ -99,29 +127,34 @@ class Helper(Part):
             await wait_at_most(None if is_done else RETRY_S, changed.wait())
 
     async def _try_steps(self) -> bool:
+        """Refresh, rejoin rooms and publish what is due. Return False if a retry is needed."""
         with self._context.postponed.attempt("poster-helper"), automatic():
             await self.refresh()
-            present = (each.poster for each in self._circles.values() if each.poster)
-            has_rooms = await self._return.attempt(present)
+            present_posters = (circle.poster for circle in self._circles.values() if circle.poster)
+            has_rooms = await self._room_return.attempt(present_posters)
             await self.take_steps()
             return has_rooms
-        return False
+        return False  # ``attempt`` has logged and suppressed an error
 
     async def refresh(self) -> None:
         """Read for which posters the owner is a helper, and tell their rooms."""
         async with self._context.lock("helpers"):
             joined = await asyncio.to_thread(self._peer.circles.joined)
-            own = [each for each in joined if each.posters and self._peer.id in each.helpers()]
-            self._circles = {poster.id: each for each in reversed(own) for poster in each.posters}
-            self.rooms.announce(poster for each in own for poster in each.posters)
+            helped = [
+                circle for circle in joined if circle.posters and self._peer.id in circle.helpers()
+            ]
+            self._circles = {
+                poster.id: circle for circle in reversed(helped) for poster in circle.posters
+            }
+            self.rooms.announce(poster for circle in helped for poster in circle.posters)
         self.release()
 
     def release(self) -> None:
         """Have the held answers checked again."""
-        for each in self._held:
-            each.set()
+        for changed in self._held:
+            changed.set()
 
-    # What is left after an admission or a hand-over
+    # What is left to publish after an admission, a decline or a hand-over
 
     async def take_steps(self) -> None:
         """Publish what is due. Raises ApiError."""
@@ -131,15 +164,19 @@ class Helper(Part):
                 await step()
 
     async def is_needed(self) -> bool:
-        """Return whether this peer takes the requests of an open poster, or has a step to take."""
+        """Return whether the peer should stay on: an open poster leads to it, or a step is due."""
         joined = await asyncio.to_thread(self._peer.circles.joined)
-        own = (each for each in joined if self._peer.id in posters.takers(each))
-        ends_ms = (each.poster.until_ms for each in own if each.poster)
+        served = (circle for circle in joined if self._peer.id in posters.takers(circle))
+        ends_ms = (circle.poster.until_ms for circle in served if circle.poster)
         is_open = max(ends_ms, default=0) > time.time() * 1000
         return is_open or await asyncio.to_thread(any, self._steps())
 
     def _steps(self) -> Iterator[Callable[[], Awaitable[object]]]:
-        """Send keys to admitted people, declines to hosts, and open requests to a new steward."""
+        """Yield the work that is due, as functions to await. It reads the store, and blocks.
+
+        A steward sends keys to admitted people, and declines to hosts. Any other member sends open
+        requests to a new steward.
+        """
         for circle in self._peer.circles.joined():
             if circle.steward != self._peer.id:
                 for request in self._due_to_heir(circle):
@@ -147,86 +184,112 @@ class Helper(Part):
                 continue
             if keyless(self._service, circle):
                 yield partial(send_keys, self._service, circle)
-            for host, some in self._due_to_hosts(circle):
-                content = posters.encode_declined(some, circle)
+            for host, requests in self._due_to_hosts(circle):
+                content = posters.encode_declined(requests, circle)
                 yield partial(self._peer.private.publish, content, [host])
 
     def _due_to_hosts(self, circle: Circle) -> Iterator[tuple[FeedId, list[SignedRequest]]]:
-        """Yield the declined requests that their hosts have not been told of."""
+        """Yield each host with the declined requests that it has not been told of, in batches."""
         circles = self._peer.circles
-        own = self._peer.id
-        if not circle.host_offers or not circles.has_feed(own):
+        own_id = self._peer.id
+        # Until the own feed is indexed, a message that has told a host already could be missed.
+        if not circle.host_offers or not circles.has_feed(own_id):
             return
-        told = posters.declined_signatures(circle, circles.forwarded(circle))
-        untold = [e for e in self._open(circle).values() if e.request.signature not in told]
-        declined = circles.declined(each.request for each in untold)
-        for host in circle.host_offers.keys() - {own}:
-            taken = (each.request for each in untold if each.statement.author == host)
-            due = [each for each in taken if each.feed in declined]
+        reported = posters.declined_signatures(circle, circles.forwarded(circle))
+        unreported = [
+            forwarded
+            for forwarded in self._open_requests(circle).values()
+            if forwarded.request.signature not in reported
+        ]
+        declined = circles.declined(forwarded.request for forwarded in unreported)
+        for host in circle.host_offers.keys() - {own_id}:
+            taken = (
+                forwarded.request for forwarded in unreported if forwarded.statement.author == host
+            )
+            due = [request for request in taken if request.feed in declined]
             for start in range(0, len(due), DECLINED_PER_MESSAGE):
                 yield host, due[start : start + DECLINED_PER_MESSAGE]
 
     def _due_to_heir(self, circle: Circle) -> list[SignedRequest]:
         """Return the open requests that this peer or a former member gave an earlier steward.
 
-        Those of earlier posters are left out, as they may be a flood. Their senders repeat them.
-        So does a host, whose request must not lose its label.
+        A helper who is still a member sends their own. Requests with earlier posters are left out,
+        as they may be a flood; their senders repeat them. Hosted requests are left out too: their
+        host repeats them, and only its message can say that it keeps the key.
         """
         if circle.poster is None or self.has_moved(circle):
             return []
-        others = {*circle.remaining()} - {self._peer.id}
+        other_members = {*circle.remaining()} - {self._peer.id}
         due = [
-            each.request
-            for each in self._open(circle).values()
-            if each.request.poster == circle.poster.id
-            and each.host is None
-            and each.statement.author not in others
-            and circle.steward not in each.statement.readers
+            forwarded.request
+            for forwarded in self._open_requests(circle).values()
+            if forwarded.request.poster == circle.poster.id
+            and forwarded.host is None
+            and forwarded.statement.author not in other_members
+            and circle.steward not in forwarded.statement.readers
         ]
         declined = self._peer.circles.declined(due)
-        return [each for each in due if each.feed not in declined]
+        return [request for request in due if request.feed not in declined]
 
-    # Guests
+    # Answering newcomers
 
     def expects(self, key: FeedId) -> bool:
-        """Return whether a key is a poster's. A steward cannot declare a known peer to be one."""
+        """Return whether a caller's key is that of a poster, so that it is treated as a guest.
+
+        A steward can write any id into the minutes as a poster's. So a joined room, somebody whom
+        the owner follows or blocks, and a stored feed are not taken for one.
+        """
         if key not in self._circles or key in self._service.rooms.joined:
             return False
         return self._context.relation(key) is None and not self._peer.log.received(key)
 
     async def use(self, key: FeedId, feed: FeedId, options: Options) -> bytes:
-        """Take a request, and return its state. A newcomer repeats the call until admission."""
+        """Take the request of ``feed``, and return a ``HelperReply`` as JSON. Raises ApiError.
+
+        ``key`` is the poster's key, with which the newcomer has dialled.
+        """
         if "signature" not in options:
             raise ApiError("refused", OUTDATED)
         circle = self._circles.get(key)
         request = posters.parse_request(key, options)
         if circle is None or request is None:
             raise ApiError("refused", REFUSALS["refused"])
+        # A helper's own block must not decline a request. The call fails, so that the request can
+        # reach the steward through another helper.
         if self._context.relation(feed) == BLOCKS and circle.steward != self._peer.id:
-            raise _failure()  # it is for the steward to decide, through another helper
+            raise _try_later_error()
         try:
             with store_errors(), automatic():
                 return msgspec.json.encode(await self.reply(circle, request, options.get("wants")))
         except ApiError as error:  # its text is only for the owner
-            raise _failure() from error
+            raise _try_later_error() from error
 
     async def reply(
         self, circle: Circle, request: SignedRequest, wants: object, *, is_at_site: bool = False
     ) -> HelperReply:
-        """Answer a call. ``wants``: ``news`` waits for a decision, ``invite`` forwards nothing."""
+        """Forward a request if it is new, and return the reply. Raises ApiError.
+
+        With ``wants`` "news", the answer "waiting" is held back until a decision or ``HOLD_S``.
+        With "invite", nothing is forwarded, and an admitted caller gets an invite to the room.
+        """
         circle = await self._catch_up(circle, request.feed)
         if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
             state = await self.take(circle.id, request, is_at_site=is_at_site)
+        # "full" would end the newcomer's attempts, although another helper may take the request.
+        # A caller at a site asks nobody else.
         if state == "full" and not (
             is_at_site or await asyncio.to_thread(self._are_all_full, circle)
         ):
-            raise _failure()  # the newcomer keeps trying, since another helper may take it
+            raise _try_later_error()
         return await self._finish_reply(circle, request, state, wants)
 
     async def report(self, circle: Circle, request: SignedRequest, *, waits: bool) -> HelperReply:
-        """Answer for a request that the steward has already. ``waits``: for a decision."""
+        """Return the reply to a request that the steward has already, without forwarding it.
+
+        With ``waits``, the answer "waiting" is held back until a decision or ``HOLD_S``.
+        """
         circle = await self._catch_up(circle, request.feed)
         state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         return await self._finish_reply(circle, request, state, "news" if waits else "")
@@ -234,6 +297,7 @@ class Helper(Part):
     async def _finish_reply(
         self, circle: Circle, request: SignedRequest, state: State, wants: object
     ) -> HelperReply:
+        """Hold "waiting" back if that is wanted and possible, and add the state's details."""
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(circle.id, request)
         if state == "declined":
@@ -241,15 +305,15 @@ class Helper(Part):
             return HelperReply(state, is_removed=is_removed)
         if state != "admitted":
             return HelperReply(state)
-        circle = await self._catch_up(circle, request.feed)
+        circle = await self._catch_up(circle, request.feed)  # it may have changed during the hold
         steward, *former = await asyncio.to_thread(stewards_of, self._service, circle)
-        invite = await self._invite(circle, request) if wants == "invite" else ""
+        invite = await self._room_invite(circle, request) if wants == "invite" else ""
         return HelperReply(state, steward, tuple(former), invite)
 
     async def _catch_up(self, circle: Circle, caller: FeedId) -> Circle:
-        """Return the present minutes, and tell the core now if they have just admitted the caller.
+        """Return a circle with its present minutes, and tell the core if they admit the caller.
 
-        Its own check may be seconds away, and a new member would be told to wait until then.
+        The core's own check may be seconds away, and a new member would be told to wait until then.
         """
         feeds = self._service.circle_feeds
         # The caller can have read an admission before this peer's own views have it.
@@ -266,29 +330,35 @@ class Helper(Part):
 
     async def take(
         self,
-        key: MsgId,
+        circle_id: MsgId,
         request: SignedRequest,
         *,
         is_hosted: bool = False,
         is_at_site: bool = False,
     ) -> State:
-        """Forward a request, unless it is refused, decided or already with the steward.
+        """Forward a request unless it is refused, decided or already with the steward.
 
-        ``is_hosted``: this computer keeps the key. ``is_at_site``: another one asks at its site.
+        Return its state. Raises ApiError. ``is_hosted``: this computer keeps the newcomer's key.
+        ``is_at_site``: the newcomer's own computer asks at this host's website.
         """
         circles = self._peer.circles
         async with self._context.lock("helper"):
             await circles.folded()
             is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
-            circle = await asyncio.to_thread(circles.get, key)
+            circle = await asyncio.to_thread(circles.get, circle_id)
+            # Only the indexed own feed shows whether the request was forwarded before.
             if circle is None or not is_indexed:
-                raise _failure()
-            if is_hosted and (end := await asyncio.to_thread(self._hosted_end, circle, request)):
-                return end
-            if is_at_site and (end := await asyncio.to_thread(self._site_end, circle, request)):
-                return end
+                raise _try_later_error()
+            if is_hosted:
+                refusal = await asyncio.to_thread(self._hosted_refusal, circle, request)
+                if refusal:
+                    return refusal
+            if is_at_site:
+                refusal = await asyncio.to_thread(self._site_refusal, circle, request)
+                if refusal:
+                    return refusal
             if self._peer.id not in circle.members:
-                raise _failure()
+                raise _try_later_error()
             if state := await asyncio.to_thread(self._state, circle, request):
                 return state
             content = posters.encode_forwarded(request, circle)
@@ -297,8 +367,8 @@ class Helper(Part):
             await self._peer.private.publish(content, [circle.steward])
         return "waiting"
 
-    def _hosted_end(self, circle: Circle, request: SignedRequest) -> Refusal | None:
-        """Return why a host does not forward a request, beyond the reasons of any helper."""
+    def _hosted_refusal(self, circle: Circle, request: SignedRequest) -> Refusal | None:
+        """Return why this host does not forward a hosted request; None to let ``_state`` decide."""
         if self._peer.id not in circle.remaining():
             return "revoked"
         if request.feed in circle.members:
@@ -306,27 +376,36 @@ class Helper(Part):
         sent = self._peer.circles.forwarded(circle)
         if request.signature in posters.declined_signatures(circle, sent):
             return "declined"
-        if all(each.content.get("signature") != request.signature for each in sent):
+        # A new request needs this host's agreement to the poster. One that was forwarded outlasts
+        # it.
+        if all(statement.content.get("signature") != request.signature for statement in sent):
             return None if self._peer.id in circle.poster_hosts() else "revoked"
         # The host repeats a request by itself, which must not ask again for a former member.
-        is_former = request.feed in circle.ever_members and request.feed not in self._open(circle)
+        is_former = request.feed in circle.ever_members and request.feed not in self._open_requests(
+            circle
+        )
         return "declined" if is_former else None
 
-    def _site_end(self, circle: Circle, request: SignedRequest) -> Refusal | None:
-        """Return why a site does not forward a computer's request, beyond those reasons."""
-        own = self._peer.id
-        if own not in circle.remaining():
+    def _site_refusal(self, circle: Circle, request: SignedRequest) -> Refusal | None:
+        """Return why this host does not forward a request at its site; None lets ``_state`` decide.
+
+        Computers that were not admitted have a lower limit than phones, so that a flood of them
+        leaves room for phones.
+        """
+        own_id = self._peer.id
+        if own_id not in circle.remaining():
             return "revoked"
-        waiting = self._open(circle)
+        waiting = self._open_requests(circle)
         known = waiting.get(request.feed)
+        # The checks further down are for new requests only.
         if self._verdict(circle, request) or request.feed in circle.members:
             return None
         if known is not None and known.request == request:
             return None
-        if own not in circle.poster_hosts():
+        if own_id not in circle.poster_hosts():
             return "revoked"
         sent = self._peer.circles.forwarded(circle)
-        is_full = posters.count_unadmitted(circle, sent, own) >= posters.SITE_REQUESTS_MAX
+        is_full = posters.count_unadmitted(circle, sent, own_id) >= posters.SITE_REQUESTS_MAX
         return "full" if is_full else None
 
     def _state(self, circle: Circle, request: SignedRequest) -> State | None:
@@ -334,8 +413,10 @@ class Helper(Part):
         if verdict := self._verdict(circle, request):
             return verdict
         if request.feed in circle.members:
-            return "waiting"  # until the core knows it
-        known = self._open(circle).get(request.feed)
+            return "waiting"  # admitted, but the core does not know it yet; see ``_verdict``
+        known = self._open_requests(circle).get(request.feed)
+        # A known request stays valid when its poster is revoked or expires. If only an earlier
+        # steward can read it, it is forwarded again.
         if known is not None and known.request == request:
             if circle.steward in known.statement.readers:
                 return "waiting"
@@ -346,6 +427,7 @@ class Helper(Part):
         return "full" if self._is_full(circle, request.poster) else None
 
     def _is_full(self, circle: Circle, poster: FeedId) -> bool:
+        """Return whether this helper has reached its limit for a poster, or the circle is full."""
         counts = posters.count_forwarded(circle, self._peer.circles.forwarded(circle), poster)
         return counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
 
@@ -353,24 +435,23 @@ class Helper(Part):
         return posters.is_full(circle, self._peer.circles.forwarded(circle))
 
     def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
-        """Return ``admitted``, ``declined`` or ``moved``; None while a request is open."""
+        """Return "admitted", "declined" or "moved"; None while a request is open."""
         circles = self._peer.circles
         feed = request.feed
-        if circles.is_barred(circle, feed):
+        if circles.is_barred(circle, feed):  # blocked, or can never be given the circle's key
             return "declined"
         if feed in circle.members:
-            # The newcomer dials at once, and only a fellow is let through a room.
+            # The newcomer dials as soon as they hear "admitted". Until the core knows them as a
+            # fellow, it would take them for a stranger, and not let them in through a room.
             is_welcome = feed in self._service.circle_feeds.needs.fellows
             return "admitted" if is_welcome else None
         if self.has_moved(circle):
             return "moved"
-        return (
-            "declined"
-            if circles.declined([request]) or self._is_reported(circle, request)
-            else None
-        )
+        if circles.declined([request]) or self._is_reported_declined(circle, request):
+            return "declined"
+        return None
 
-    def _is_reported(self, circle: Circle, request: SignedRequest) -> bool:
+    def _is_reported_declined(self, circle: Circle, request: SignedRequest) -> bool:
         """Return whether the steward has told this host that a request is declined."""
         if self._peer.id not in circle.host_offers:
             return False
@@ -378,7 +459,7 @@ class Helper(Part):
         return request.signature in posters.declined_signatures(circle, sent)
 
     def was_removed(self, circle_id: MsgId, feed: FeedId) -> bool:
-        """Return whether a steward has removed a key, or put another one in its place. Blocks."""
+        """Return whether a steward has removed a key, or replaced it. Call it in a thread."""
         circle = self._peer.circles.get(circle_id)
         if circle is None:
             return False
@@ -389,18 +470,23 @@ class Helper(Part):
         """Return whether a deputy has continued a circle, whose poster then takes no requests."""
         return self._peer.circles.is_continued(circle)
 
-    def _open(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
+    def _open_requests(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
+        """Return each person's latest request that is neither granted nor withdrawn.
+
+        Declined requests are included, since the minutes do not record a decline.
+        """
         forwarded = self._peer.circles.forwarded(circle)
         return posters.open_requests(circle, forwarded, time.time() * 1000)
 
-    async def _hold(self, key: MsgId, request: SignedRequest) -> State:
+    async def _hold(self, circle_id: MsgId, request: SignedRequest) -> State:
+        """Return the verdict once there is one, or "waiting" after ``HOLD_S`` or ``close``."""
         self._held.add(changed := asyncio.Event())
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(HOLD_S):
                     while not self._is_closed:
                         changed.clear()
-                        circle = await asyncio.to_thread(self._peer.circles.get, key)
+                        circle = await asyncio.to_thread(self._peer.circles.get, circle_id)
                         if circle is None:
                             break
                         if verdict := await asyncio.to_thread(self._verdict, circle, request):
@@ -410,11 +496,13 @@ class Helper(Part):
             self._held.discard(changed)
         return "waiting"
 
-    async def _invite(self, circle: Circle, request: SignedRequest) -> str:
+    async def _room_invite(self, circle: Circle, request: SignedRequest) -> str:
         """Return an invite to the room of a poster; empty if the room gives this peer none."""
         rooms = self._service.rooms
-        named = next((each.room for each in circle.posters if each.id == request.poster), None)
-        if named is None or (room := rooms.joined.get(named)) is None:
+        room_id = next(
+            (poster.room for poster in circle.posters if poster.id == request.poster), None
+        )
+        if room_id is None or (room := rooms.joined.get(room_id)) is None:
             return ""
         async with self._context.lock("helper invites"):
             invite, made_s = self._invites.get((room.id, request.feed), ("", 0.0))
@@ -424,5 +512,6 @@ class Helper(Part):
         return invite
 
 
-def _failure() -> ApiError:
+def _try_later_error() -> ApiError:
+    """Return the error that tells a caller nothing, so that they ask again later."""
     return ApiError("failed", REFUSALS["failed"])

@@ -1,4 +1,16 @@
-"""A host's side of a poster: agrees to it, forwards requests, and brings admitted people in."""
+"""A host's side of a poster: agrees to it, forwards requests, and brings admitted people in.
+
+A poster is a reusable link for asking to join a circle. A host is a member whose computer keeps the
+keys, and runs the peers, of people who have only a phone. The feature ``hosting`` calls these
+functions in this order:
+
+    offer_hosting    tells the circle that the host agrees to its poster, and at which link
+    sign_request     signs a newcomer's request with the key that the host has made for them
+    forward_hosted   sends the request to the circle's steward, who admits or declines
+    enter_admitted   has the new member's peer join, once the circle's minutes name them
+
+``report_deleted`` keeps the steward from admitting a key that the host has deleted meanwhile.
+"""
 
 import asyncio
 import time
@@ -42,7 +54,7 @@ __all__ = [
 ]
 
 DELETED_PER_MESSAGE = 50
-"""The ids that fit into one message to the steward."""
+"""How many ids of deleted keys fit into one message to the steward."""
 INVITATION_S_MAX = 5.0
 """How long a newcomer waits for the key, which the steward sends just after the admission."""
 
@@ -50,38 +62,52 @@ INVITATION_S_MAX = 5.0
 async def offer_hosting(service: Service, circle: str, link: str) -> None:
     """Agree to the present poster of a circle, or withdraw with an empty link. Raises ApiError."""
     circles = service.peer_for("").circles
-    own = service.keyring.id
+    own_id = service.keyring.id
     async with circles.lock:
-        found = await circles.find(circle)
-        offer = (_poster_to_host(found, own, link), link) if link else None
-        if found.hosts.get(own) != offer:
+        minutes = await circles.find(circle)
+        offer = (_poster_to_host(minutes, own_id, link), link) if link else None
+        if minutes.hosts.get(own_id) != offer:
             hosting: JsonValue = {"poster": offer[0], "link": link} if offer else None
-            await circles.publish({"type": MEMBER, "hosting": hosting}, found)
+            await circles.publish({"type": MEMBER, "hosting": hosting}, minutes)
             await circles.folded()
 
 
-def _poster_to_host(circle: Circle, own: FeedId, link: str) -> FeedId:
+def _poster_to_host(circle: Circle, own_id: FeedId, link: str) -> FeedId:
+    """Return the poster's id for an offer to host. Raises ApiError if none may be made."""
     if circle.group is None:
-        words = N_("Only a private circle can have a host: here, all names would be public.")
-        raise ApiError("refused", words)
-    if own not in circle.remaining() or not circle.has_joined(own):
+        message = N_("Only a private circle can have a host: here, all names would be public.")
+        raise ApiError("refused", message)
+    if own_id not in circle.remaining() or not circle.has_joined(own_id):
         raise ApiError("refused", N_("Only a member of a circle can invite to it."))
     if not is_join_link(link):
         raise ApiError("usage", N_("This is not the link of a poster."))
     if circle.poster is None or circle.poster.until_ms <= time.time() * 1000:
-        return own  # it names no poster, but lets the steward make one without a room
+        # The own id agrees to no poster. It announces a host, so that the steward can make a
+        # poster without a room (the relay server through which a poster otherwise works).
+        return own_id
     return circle.poster.id
 
 
 def sign_request(
     identity: Identity, poster: FeedId, name: str, note: str, *, was_here: bool = False
 ) -> SignedRequest:
-    """Return a request with name and note as short lines. Raises ApiError without a name."""
-    name, note = clean_line(name, ASKED_NAME_CHARACTERS_MAX), clean_line(note, NOTE_CHARACTERS_MAX)
+    """Return a signed request, with name and note cut to short lines.
+
+    Raises ApiError without a name. ``was_here``: the person was a member with another identity.
+    """
+    name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
+    note = clean_line(note, NOTE_CHARACTERS_MAX)
     if not name:
         raise ApiError("usage", N_("Give your name, so that the circle knows who asks."))
     signature = identity.sign(request_claim(poster, identity.id, name, note))
-    return SignedRequest(poster, identity.id, name, note, encode_signature(signature), was_here)
+    return SignedRequest(
+        poster=poster,
+        feed=identity.id,
+        name=name,
+        note=note,
+        signature=encode_signature(signature),
+        was_here=was_here,
+    )
 
 
 async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest) -> State:
@@ -90,41 +116,54 @@ async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest
         return await Helper.of(service).take(circle, request, is_hosted=True)
 
 
-async def report_deleted(service: Service, kept: Callable[[], Collection[FeedId]]) -> None:
-    """Tell stewards of the open requests whose keys are not among those kept. Raises ApiError."""
+async def report_deleted(service: Service, kept_feeds: Callable[[], Collection[FeedId]]) -> None:
+    """Tell stewards of the open requests whose keys this host has deleted. Raises ApiError.
+
+    ``kept_feeds`` returns the ids of the keys that the host still has.
+    """
     peer = service.peer_for("")
-    async with service.lock("helper"):
+    async with service.lock("helper"):  # ``Helper.take`` forwards requests under this lock
         await peer.circles.folded()
-        for circle, requests in await asyncio.to_thread(_open_here, peer):
-            gone = [each for each in requests if each.feed not in kept()]
-            for start in range(0, len(gone), DELETED_PER_MESSAGE):
-                content = encode_deleted(gone[start : start + DELETED_PER_MESSAGE], circle)
+        for circle, requests in await asyncio.to_thread(_open_hosted_requests, peer):
+            deleted = [request for request in requests if request.feed not in kept_feeds()]
+            for start in range(0, len(deleted), DELETED_PER_MESSAGE):
+                content = encode_deleted(deleted[start : start + DELETED_PER_MESSAGE], circle)
                 with store_errors(), automatic():
                     await peer.private.publish(content, [circle.steward])
 
 
-def _open_here(peer: Peer) -> list[tuple[Circle, list[SignedRequest]]]:
-    """Return the open requests that the owner has forwarded as a host, for each circle."""
+def _open_hosted_requests(peer: Peer) -> list[tuple[Circle, list[SignedRequest]]]:
+    """Return each circle with the open requests that the owner has forwarded as a host.
+
+    Those already reported as deleted are left out. Only the own feed shows which these are, so the
+    list is empty until that is indexed.
+    """
     if not peer.circles.has_feed(peer.id):
         return []
-    found = []
+    by_circle = []
     for circle in peer.circles.joined():
         waiting = open_requests(circle, peer.circles.forwarded(circle), time.time() * 1000)
-        own = (each for each in waiting.values() if each.host == peer.id)
-        found.append((circle, [each.request for each in own if not each.is_deleted]))
-    return found
+        hosted = (forwarded for forwarded in waiting.values() if forwarded.host == peer.id)
+        by_circle.append(
+            (circle, [forwarded.request for forwarded in hosted if not forwarded.is_deleted])
+        )
+    return by_circle
 
 
 async def enter_admitted(
     member: Service, host: Service, circle: MsgId, request: SignedRequest, place: str = ""
 ) -> None:
-    """Have a member's peer join in the background, unless they have left. Raises ApiError."""
+    """Have a member's peer join in the background, unless they have left. Raises ApiError.
+
+    ``member`` is the newcomer's peer, and ``host`` the host's own. ``place`` is the house number
+    for the member's profile.
+    """
     if await has_entered(member, circle):
         return
-    found = await host.peer_for("").circles.find(circle)
-    if request.feed not in found.remaining():
+    minutes = await host.peer_for("").circles.find(circle)
+    if request.feed not in minutes.remaining():
         return
-    linked = await CircleLinks.of(host).linked(found)
+    linked = await CircleLinks.of(host).linked(minutes)
     pending = PendingCircle(
         id=circle,
         creator=linked.creator,
@@ -135,15 +174,19 @@ async def enter_admitted(
         awaits="circle",
         place=place,
     )
-    stewards = await asyncio.to_thread(stewards_of, host, found)
+    stewards = await asyncio.to_thread(stewards_of, host, minutes)
     if linked.group is not None:
-        with suppress(ApiError), store_errors(), automatic():  # else it accepts later
-            await wait_at_most(INVITATION_S_MAX, _invited(host, linked.group, request.feed))
+        # Give the member the key from the host's copy of the invitation. Otherwise their peer would
+        # first try each message of the group in vain. If this fails, it accepts the key later.
+        with suppress(ApiError), store_errors(), automatic():
+            await wait_at_most(
+                INVITATION_S_MAX, _wait_for_invitation(host, linked.group, request.feed)
+            )
             await member.groups._accept_ahead(linked.group, host.groups)
     await Admissions.of(member).begin(Admission(pending, tuple(stewards)))
 
 
-async def _invited(host: Service, group: str, feed: FeedId) -> None:
+async def _wait_for_invitation(host: Service, group: str, feed: FeedId) -> None:
     """Wait until the host has the message that gives somebody the key of a group."""
     views = host.groups.memberships.private.views
     while True:

@@ -1,4 +1,4 @@
-"""The link by which a poster leads to a host."""
+"""The link by which a poster leads to a host, whose website serves people with only a phone."""
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
@@ -7,10 +7,11 @@ from lichen.node.runtime.service import Service
 
 
 def link_to_host(service: Service, circle: Circle, host: FeedId) -> str:
-    """Return the link that a host has agreed to; the owner's is at their present address.
+    """Return the link that a host has offered to a circle. ``host`` must be in ``circle.hosts``.
 
-    The minutes name a new address only once the host may publish, which after a restore takes a
-    while. The link's secret works at every address.
+    If the host is this peer's owner, the link gets the site's present address. The circle learns a
+    new address only once the host may publish, which after a restore takes a while. The link's
+    secret works at every address.
     """
     offer = circle.hosts[host]
     if host == service.keyring.id:

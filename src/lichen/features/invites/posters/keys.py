@@ -1,7 +1,11 @@
 """Sends the keys of a private circle to those who were admitted by poster.
 
-The minutes and the invitations say who lacks them, so a steward who was stopped in between, or an
-heir, finishes the work.
+A private circle's messages are encrypted for its group. The steward admits somebody in the minutes,
+the circle's record of members, and then sends them an invitation with the group's key.
+``Helper.take_steps`` on the steward's peer does that.
+
+No list of due keys is saved: the minutes and the invitations show who lacks one. So a steward whose
+peer was stopped in between, or their successor, finishes the work.
 """
 
 import asyncio
@@ -16,19 +20,24 @@ from lichen.store.views.groups import additions_of
 from lichen.words import N_
 
 STEWARDS_MAX = 50
-"""The feeds that a helper can have a newcomer fetch."""
+"""The most stewards that a helper names to a newcomer, who then fetches their feeds."""
 
 
 def stewards_of(service: Service, circle: Circle) -> list[FeedId]:
-    """Return who has written the minutes of a circle or named its keys, the steward first."""
+    """Return whose feeds a newcomer needs: the present steward first, then earlier ones.
+
+    The stewards of other circles are included if their minutes name the keys of the same group.
+    """
     access = service.groups.memberships.access
-    keeping = access.restrictions(circle.group).circles if circle.group else ()
-    entries = (entry for each in (circle, *keeping) for entry in reversed(each.minutes))
-    return [*dict.fromkeys(each.state.steward for each in entries)][:STEWARDS_MAX]
+    key_circles = access.restrictions(circle.group).circles if circle.group else ()
+    entries = (entry for source in (circle, *key_circles) for entry in reversed(source.minutes))
+    return [*dict.fromkeys(entry.state.steward for entry in entries)][:STEWARDS_MAX]
 
 
 def keyless(service: Service, circle: Circle) -> list[FeedId]:
-    """Return who was admitted by poster, and has not been sent the key."""
+    """Return the members admitted by poster who lack a steward's invitation, and can get one."""
+    # ``names`` has those admitted by poster. Somebody in ``requests`` has written to the circle,
+    # and so has the key.
     awaited = {*circle.names}.intersection(circle.members).difference(circle.requests)
     if circle.group is None or not awaited:
         return []
@@ -38,22 +47,27 @@ def keyless(service: Service, circle: Circle) -> list[FeedId]:
         feed
         for feed in sorted(awaited)
         if stewards.isdisjoint(_inviters(service, circle.group, feed))
+        # ``is_lichen``: their peer fetches the group creator's feed without following it.
         and service.groups.why_not_invite(circle.group, feed, is_lichen=True) is None
     ]
 
 
 async def send_keys(service: Service, circle: Circle) -> None:
-    """Send the first key and any later ones to those who lack them. Raises ApiError."""
+    """Send the group's first key, and any later ones, to those who lack them.
+
+    Raises ApiError. A group gets a later key when somebody is removed for good.
+    """
     groups = service.groups
     if not await groups.memberships.caught_up():  # the key may have been sent already
         raise ApiError("refused", N_("Some messages of this circle are not indexed yet."))
     people = await asyncio.to_thread(keyless, service, circle)
     for start in range(0, len(people), INVITED_MAX):
-        some = people[start : start + INVITED_MAX]
-        await groups.invite(circle.readers, some, circle.name, is_lichen=True)
+        batch = people[start : start + INVITED_MAX]
+        await groups.invite(circle.readers, batch, circle.name, is_lichen=True)
     await groups.keys.send(circle.readers)
 
 
 def _inviters(service: Service, group: str, feed: FeedId) -> list[FeedId]:
-    numbers = additions_of(service.peer_for("").private.views, group, feed, INVITATIONS_MAX)
-    return [each.author for each in service.store.log.at_numbers(numbers)]
+    """Return the authors of the latest invitations of ``feed`` to a group."""
+    received_nos = additions_of(service.peer_for("").private.views, group, feed, INVITATIONS_MAX)
+    return [stored.author for stored in service.store.log.at_numbers(received_nos)]

@@ -1,6 +1,16 @@
 """Keeps a helper in the rooms of their posters, and listed there for those who use a printed link.
 
-A room keeps the list only while the peer is connected, so it is told again at every entry.
+A poster is a reusable link for asking to join a circle, and a helper is a member whose peer takes
+the requests. Newcomers reach helpers through a room, a relay server that also stores the full link
+behind the printed short one. ``Helper`` owns one instance of each class here.
+
+A link names only the helpers at the time of its making. So that later ones are found, the minutes
+of a private circle hold a secret token. A helper gives the room a proof that it knows the token,
+filed under the token's public tag, which is in the link. A room keeps this list only while the peer
+is connected, so it is told again at every entry.
+
+The minutes of a public circle can hold no secret. So its poster has no token, and only the maker
+keeps the link.
 """
 
 import asyncio
@@ -23,13 +33,16 @@ from lichen.node.runtime.loops import start_job
 from lichen.node.runtime.service import Service
 
 PROOFS_MAX = 180
-"""As many as a room takes in one call."""
+"""How many proofs a room takes in one call."""
 RETURN_PAUSE_S = 60.0
-"""Between attempts to find a room again, whose website may be down."""
+"""The pause between attempts to find a room again, whose website may be down."""
 LINK = "poster-link "
-"""With a poster's id, the setting that has its link if the minutes are public."""
+"""Followed by a poster's id, the name of the local setting with a public circle's link."""
 FACT = "poster-link"
-"""The kind of the private fact that has the same link, and returns with its maker's words."""
+"""The kind of the private fact with the same link.
+
+A fact is an encrypted message in the own feed, so it survives a restore from the recovery words.
+"""
 
 
 async def keep_link(service: Service, poster: FeedId, link: str) -> None:
@@ -41,17 +54,17 @@ async def keep_link(service: Service, poster: FeedId, link: str) -> None:
 
 
 def short_link(service: Service, poster: Poster) -> ShortLink | None:
-    """Return the link of any poster, if it has one and the owner knows it."""
+    """Return the short link of a poster; None if it has none, or the owner does not know it."""
     text = poster.link or service.store.local.setting(LINK + poster.id)
     facts = service.peer_for("").private.facts
-    if not text and facts.changes() is not None:
+    if not text and facts.changes() is not None:  # None: the facts cannot be read
         text = facts.get(FACT, poster.id)
-    found = parse_invite(str(text))
-    return found if isinstance(found, ShortLink) else None
+    invite = parse_invite(str(text))
+    return invite if isinstance(invite, ShortLink) else None
 
 
 class RoomReturn:
-    """Joins the rooms of posters again after a comeback, since words bring back no addresses.
+    """Joins the rooms of posters again after a restore, as recovery words hold no addresses.
 
     At any other time, an owner who is not in such a room has chosen that.
     """
@@ -59,20 +72,27 @@ class RoomReturn:
     def __init__(self, service: Service) -> None:
         self._service = service
         self._seen: set[FeedId] = set()
+        """The rooms that ``attempt`` has met, so that one is not rejoined after being left."""
         self._missing: set[FeedId] = set()
+        """The rooms that were first met during a restore, and are not joined yet."""
         self._next_s = 0.0
 
     async def attempt(self, posters: Iterable[Poster]) -> bool:
         """Join the missing rooms of open posters; return False if that has to be repeated."""
         service = self._service
-        is_back = service.shell.is_guarded or service.shell.automatic.awaits_owner
-        rooms = {e.room: e for e in posters if e.room and e.until_ms > time.time() * 1000}
-        if is_back and not service.settings.hosted:
+        # After a restore, publishing first waits for other peers (the guard), then for the owner.
+        is_restored = service.shell.is_guarded or service.shell.automatic.awaits_owner
+        rooms = {
+            poster.room: poster
+            for poster in posters
+            if poster.room and poster.until_ms > time.time() * 1000
+        }
+        if is_restored and not service.settings.hosted:
             self._missing |= rooms.keys() - self._seen
         self._seen.update(rooms)
         self._missing -= service.rooms.joined.keys()
         if self._missing:
-            await service.peer_for("").private.folded()
+            await service.peer_for("").private.folded()  # ``short_link`` may need a fact
         links = {room: short_link(service, rooms[room]) for room in self._missing & rooms.keys()}
         due = {room: link for room, link in links.items() if link}
         if due and time.monotonic() >= self._next_s:
@@ -83,6 +103,7 @@ class RoomReturn:
         return due.keys() <= service.rooms.joined.keys()
 
     async def _join(self, room: FeedId, short: ShortLink) -> None:
+        """Get a room's address from a poster's link, and join if it is the expected room."""
         http = self._service.http_client
         link = await websites.open_link(http, short)
         if link.room and link.room.peer == room:
@@ -91,22 +112,23 @@ class RoomReturn:
 
 
 class RoomListings:
-    """Gives each room the proofs for its posters. The tokens stay here."""
+    """Gives each room the proofs that the owner is a helper. No room gets a token."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
         self._tokens: dict[FeedId, list[str]] = {}
+        """The tokens of the posters, by their room."""
         self._calls: set[asyncio.Task[None]] = set()
         self.outdated: set[FeedId] = set()
-        """The rooms that list no helpers."""
+        """The rooms that have refused the proofs, as an old room does, and so list no helpers."""
         context.hub.listen(self._on_notice)
 
     def announce(self, posters: Iterable[Poster]) -> None:
-        """Replace the posters that this peer answers for."""
+        """Replace the posters that this peer answers for, and tell the rooms that are affected."""
         before, self._tokens = self._tokens, {}
-        for each in posters:
-            if each.token and each.room:
-                self._tokens.setdefault(each.room, []).append(each.token)
+        for poster in posters:
+            if poster.token and poster.room:
+                self._tokens.setdefault(poster.room, []).append(poster.token)
         for room in before | self._tokens:
             if before.get(room) != self._tokens.get(room):
                 self._tell(room)
@@ -114,8 +136,8 @@ class RoomListings:
     async def close(self) -> None:
         """Cancel the calls."""
         self._tokens = {}
-        for each in self._calls:
-            each.cancel()
+        for call in self._calls:
+            call.cancel()
         await asyncio.gather(*self._calls, return_exceptions=True)
 
     def _on_notice(self, notice: Notice) -> None:
@@ -123,14 +145,16 @@ class RoomListings:
             self._tell(notice.peer)
 
     def _tell(self, room: FeedId) -> None:
+        """Send a room its proofs in the background, if this peer is in it now."""
         if self._context.shell.core.room(room).presence is Presence.PRESENT:
             self._calls.add(call := start_job("room-listing", self._call(room)))
             call.add_done_callback(self._calls.discard)
 
     async def _call(self, room: FeedId) -> None:
+        """Replace the owner's proofs at a room. "Door" is the protocol's word for a helper."""
         relays = self._context.shell.relays
         tokens = self._tokens.get(room, [])[-PROOFS_MAX:]
-        proofs = {tag_of(each): prove_helper(each, self._context.keyring.id) for each in tokens}
+        proofs = {tag_of(token): prove_helper(token, self._context.keyring.id) for token in tokens}
         try:
             await relays.ask(room, ("room", "openDoors"), {**proofs})
             self.outdated.discard(room)

@@ -1,4 +1,19 @@
-"""The members' methods for a poster: making it, choosing its helpers, and answering requests."""
+"""The members' methods for a poster: making it, choosing its helpers, and answering requests.
+
+A poster is a reusable link for asking to join a circle. The circle's steward makes it, and admits
+people, by adding entries to the minutes, the circle's record. A newcomer's request arrives by one
+of two routes, and a poster can have both:
+
+- through a room, a relay server that stores the link, to a helper: the steward, or a member who
+  forwards it to the steward. Stored fields call a helper a ``door``.
+- at the website of a host, a member who also runs the peers of people with only a phone. Only a
+  private circle (one with a ``group``) can have a host.
+
+A decline is not in the minutes. The steward's peer saves it locally, and tells hosts in private.
+
+``invites/service.py`` registers these functions as the ``poster.*`` methods, and ``invites/api.py``
+describes their requests and results. ``helper.py`` takes the requests and sends the keys.
+"""
 
 import asyncio
 import os
@@ -49,19 +64,24 @@ from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S
 
 PEOPLE_PER_ENTRY = 10
-"""The people who fit into a group message, with the longest names."""
+"""How many people with the longest names fit into one entry of private minutes."""
 DECLINED_MAX = 5_000
-"""Declined requests that are remembered: more than ten full posters have."""
+"""How many declined requests are remembered: more than ten full posters have."""
 HISTORY_WARNING = N_("They can read everything that was ever written in this circle.")
 _IN_PLACE_HINT = N_("So that they count once, add --in-place-of WHO. If they are new, add --new.")
 
 
 async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRow:
-    """Name a new poster in the minutes. With a host, it needs no link in a room."""
+    """Name a new poster in the minutes, in place of any earlier one. Raises ApiError.
+
+    If the circle can have a host and the request names no room, a link in a room is optional.
+    """
     rendezvous.check_days(request.days)
     circle = await stewarded_circle(service, request.circle)
+    # Refuse a circle whose newcomers would not get the newest key of its group.
     await asyncio.to_thread(service.peer_for("").circles.check_poster_keys, circle)
-    token = token_hex(16) if circle.group else ""  # public minutes keep no secret
+    # With the token, later helpers prove their role to newcomers. Public minutes keep no secret.
+    token = token_hex(16) if circle.group else ""
     last_day = moment_at(time.time() + request.days * DAY_S)
     until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
     poster: dict[str, JsonValue] = {"until": until_ms, "token": token}
@@ -77,10 +97,12 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
         if needs_room:
             hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
             raise ApiError("refused", N_("This room does not keep your poster."), hint)
+        # Without a room nobody dials with the poster's key, so any random id will do.
         poster["id"] = service.keyring.for_invite(os.urandom(32)).id
-    made = await _record(service, circle.id, {"poster": poster})
+    row = await _add_entry(service, circle.id, {"poster": poster})
     if circle.group is None:
-        return made
+        return row
+    # If the owner is a host, this is where they agree to their own poster.
     for feature in service.features:
         if feature.on_poster is not None:
             await feature.on_poster(service, circle.id)
@@ -101,23 +123,30 @@ def can_have_host(service: Service, circle: Circle) -> bool:
 async def _store_link(
     service: Service, circle: Circle, request: api.MakePoster, terms: LinkedPoster
 ) -> dict[str, JsonValue]:
-    """Return the fields of a poster that lead to a room; none if the room keeps no link."""
+    """Store a poster's link in a room, and return the fields for the minutes.
+
+    The result is empty if the room does not keep the link. Raises ApiError.
+    """
     require_running(service.context)
     room = await _room_for(service, circle, request.room)
     link = await _full_link(service, circle, room, terms)
     short = await service.rooms.store_link(room.id, encode_friend_link(link), request.days)
     if not short:
         return {}
-    key = service.keyring.for_invite(link.seed).id
-    fields: dict[str, JsonValue] = {"id": key, "room": room.id, "doors": [*terms.doors]}
-    if circle.group is None:
-        await keep_link(service, key, short)
+    poster_id = service.keyring.for_invite(link.seed).id
+    fields: dict[str, JsonValue] = {"id": poster_id, "room": room.id, "doors": [*terms.doors]}
+    if circle.group is None:  # everybody could read the link in public minutes
+        await keep_link(service, poster_id, short)
     else:
         fields["link"] = short
     return fields
 
 
 async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
+    """Enter the named room, or else the best joined one, preferably one that stores links.
+
+    Raises ApiError if there is none, or if newcomers could not reach the owner there.
+    """
     if not service.rooms.joined:
         hint = N_("Join the room first, with an invite.")
         if circle.group is None or name or not features.KEEPS_RUNNING:  # a host is no alternative
@@ -128,7 +157,7 @@ async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
         )
         raise ApiError("unreachable", NOWHERE, hint)
     rooms = [service.rooms.find(name)] if name else rendezvous.best_rooms(service)
-    room = next((each for each in rooms if service.rooms.stores_links(each.id)), rooms[0])
+    room = next((joined for joined in rooms if service.rooms.stores_links(joined.id)), rooms[0])
     await rendezvous.enter_as_attendant(service, room)
     return room
 
@@ -136,9 +165,11 @@ async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
 async def _full_link(
     service: Service, circle: Circle, room: JoinedRoom, terms: LinkedPoster
 ) -> FriendLink:
-    own, linked = service.keyring.id, await CircleLinks.of(service).describe(circle.id)
+    """Return the link that a room stores. The key of its new seed is the poster's id."""
+    own_id = service.keyring.id
+    linked = await CircleLinks.of(service).describe(circle.id)
     return FriendLink(
-        friend=PeerAddress(tunnel_address(room.id, own), own),
+        friend=PeerAddress(tunnel_address(room.id, own_id), own_id),
         seed=os.urandom(32),
         room=PeerAddress(room.address, room.id),
         name=await join.own_name(service, is_public=circle.group is None),
@@ -154,22 +185,24 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     if service.keyring.id not in (circle.steward, *circle.remaining()):
         raise ApiError("refused", N_("Only a member of a circle can invite to it."))
     poster = circle.poster
-    used = 0
+    used_count = 0
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
         counts = count_forwarded(circle, forwarded, poster.id)
-        used = max((counts[helper] for helper in takers(circle)), default=0)
+        used_count = max((counts[helper] for helper in takers(circle)), default=0)
     state = _state(circle, forwarded)
-    full = full_helpers(circle, forwarded)
+    full_helper_ids = full_helpers(circle, forwarded)
+    # A deputy has continued the circle as a new one, so the old poster takes no requests.
     if poster is not None and await asyncio.to_thread(Helper.of(service).has_moved, circle):
         state = "revoked"
     short = short_link(service, poster) if poster and state in ("open", "full") else None
     hosts = circle.poster_hosts() if state in ("open", "full") else []
-    # Words bring back the agreement to a poster, but not the site.
+    # After a restore from recovery words, the own feed still has the owner's agreement to host,
+    # but their site is gone. The poster must not lead there.
     is_site_lost = hosts[:1] == [service.keyring.id] and not is_hosting(service)
     hosts = hosts[1:] if is_site_lost else hosts
     host = hosts[0] if hosts else None
-    is_dead = is_site_lost and not (host or short)
+    leads_nowhere = is_site_lost and not (host or short)
     awaited = [service.keyring.id] if is_site_lost and not host else _awaited_hosts(service, circle)
     return api.PosterRow(
         circle=circle.id,
@@ -178,13 +211,13 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         link=short.text if short else "",
         host=host,
         host_link=link_to_host(service, circle, host) if host else "",
-        needs_host=state == "open" and (not takers(circle) or is_dead),
+        needs_host=state == "open" and (not takers(circle) or leads_nowhere),
         expires_s=poster.until_ms / 1000 if poster else None,
         doors=circle.helpers(),
         volunteers=circle.volunteers(),
-        used=min(used, REQUESTS_MAX),
-        obstacle=_obstacle(service, circle, full),
-        warning=_warning(service, circle, full) if state == "open" else None,
+        used=min(used_count, REQUESTS_MAX),
+        obstacle=_obstacle(service, circle, full_helper_ids),
+        warning=_warning(service, circle, full_helper_ids) if state == "open" else None,
         is_private=circle.group is not None,
         awaited_hosts=awaited if state == "open" else [],
         standby_link=standby_link(circle, host) if host else "",
@@ -192,15 +225,22 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
 
 
 def _awaited_hosts(service: Service, circle: Circle) -> list[FeedId]:
-    """Return who has to agree. The host of a hosted steward may have to join the circle first."""
-    terms = service.settings.hosted
-    if terms is None or circle.steward != service.keyring.id or takers(circle):
+    """Return the hosts of whom one has to agree to the poster before phones can use it.
+
+    If a hosted steward's poster leads to nobody, that is their own host, who may have to join the
+    circle first. A host who has left the circle is not waited for.
+    """
+    hosted_terms = service.settings.hosted
+    if hosted_terms is None or circle.steward != service.keyring.id or takers(circle):
         return circle.awaited_hosts()
-    has_left = terms.host in circle.host_offers and terms.host not in circle.remaining()
-    return circle.awaited_hosts() or ([] if has_left else [terms.host])
+    has_left = (
+        hosted_terms.host in circle.host_offers and hosted_terms.host not in circle.remaining()
+    )
+    return circle.awaited_hosts() or ([] if has_left else [hosted_terms.host])
 
 
 def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:
+    """Return the ``state`` of a ``PosterRow``. ``circle.posters`` includes earlier posters."""
     if circle.poster is None:
         return "revoked" if circle.posters else "none"
     if circle.poster.until_ms <= time.time() * 1000:
@@ -208,14 +248,19 @@ def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:
     return "full" if is_full(circle, forwarded) else "open"
 
 
-def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
+def _obstacle(service: Service, circle: Circle, full_helper_ids: set[FeedId]) -> str | None:
+    """Return why the owner, as a helper, gets no requests through the room; else None.
+
+    "unlisted": newcomers cannot find them. "full": they have forwarded their limit. "away": they
+    are not in the room now. "guest": they are no member of it, and so cannot be reached there.
+    """
     poster = circle.poster
-    own = service.keyring.id
-    if poster is None or poster.room is None or own not in circle.helpers():
+    own_id = service.keyring.id
+    if poster is None or poster.room is None or own_id not in circle.helpers():
         return None
-    if not _can_be_found(service, poster, own):
+    if not _can_be_found(service, poster, own_id):
         return "unlisted"
-    if own in full:
+    if own_id in full_helper_ids:
         return "full"
     room = service.shell.core.room(poster.room)
     if room.presence is not Presence.PRESENT:
@@ -223,15 +268,23 @@ def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None
     return None if room.metadata.membership else "guest"
 
 
-def _warning(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
+def _warning(service: Service, circle: Circle, full_helper_ids: set[FeedId]) -> str | None:
+    """Return why the steward should replace an open poster; None if there is no reason.
+
+    "exposed": a removed member can pose as a helper. "new-doors": newcomers cannot find one of the
+    helpers after the steward. "crowded": a helper is full. Other members get only "old-steward":
+    the steward's peer has not shown that it knows posters.
+    """
     poster = circle.poster
     if circle.steward != service.keyring.id:
         return None if circle.knows_posters(circle.steward) else "old-steward"
     if circle.is_poster_exposed():
         return "exposed"
-    if poster and not all(_can_be_found(service, poster, each) for each in circle.helpers()[1:]):
+    if poster and not all(
+        _can_be_found(service, poster, helper) for helper in circle.helpers()[1:]
+    ):
         return "new-doors"
-    return "crowded" if full else None
+    return "crowded" if full_helper_ids else None
 
 
 def _can_be_found(service: Service, poster: Poster, helper: FeedId) -> bool:
@@ -243,18 +296,18 @@ def _can_be_found(service: Service, poster: Poster, helper: FeedId) -> bool:
 async def revoke_poster(service: Service, request: api.RevokePoster) -> api.PosterRow:
     """Revoke the poster of a circle, if it has one."""
     circle = await stewarded_circle(service, request.circle)
-    return await _record(service, circle.id, {"poster": None} if circle.poster else {})
+    return await _add_entry(service, circle.id, {"poster": None} if circle.poster else {})
 
 
 async def offer_help(service: Service, request: api.OfferHelp) -> api.PosterRow:
     """Agree to be a helper and join the poster's room, or stop being one."""
     circles = service.peer_for("").circles
-    own = service.keyring.id
+    own_id = service.keyring.id
     async with circles.lock:
         circle = await circles.find(request.circle)
-        if own not in circle.remaining() or not circle.has_joined(own):
+        if own_id not in circle.remaining() or not circle.has_joined(own_id):
             raise ApiError("refused", N_("Only a member of a circle can invite to it."))
-        if circle.door_offers.get(own) != request.agrees:
+        if circle.door_offers.get(own_id) != request.agrees:
             await circles.publish({"type": MEMBER, "door": request.agrees}, circle)
     if request.agrees and circle.poster is not None:
         with suppress(ApiError):  # the result names the obstacle
@@ -268,58 +321,72 @@ async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
     if not (short and poster.room) or service.shell.core.room(poster.room).metadata.membership:
         return
     link = await websites.open_link(service.http_client, short)
+    # The steward chose the link, so it must not lead this peer to another circle, another room or a
+    # private address.
     if link.room and link.room.peer == poster.room and link.circle and link.circle.id == circle.id:
         await service.http_client.require_public(link.room.address)
         name = await join.own_name(service, is_public=circle.group is None)
-        await join.ask(service, link, short, name or "?", "")
+        await join.ask(service, link, short, name=name or "?", note="")  # a request needs a name
 
 
 async def choose_helpers(service: Service, request: api.ChooseHelpers) -> api.PosterRow:
-    """Choose the helpers among the volunteers."""
+    """Choose the helpers among the volunteers. With None, the first to agree are helpers."""
     circle = await stewarded_circle(service, request.circle)
-    people = [each for each in dict.fromkeys(request.people or ()) if each != circle.steward]
+    people = [feed for feed in dict.fromkeys(request.people or ()) if feed != circle.steward]
+    # The steward is always a helper, and counts towards ``HELPERS_MAX``.
     if len(people) >= HELPERS_MAX or not set(people).issubset(circle.volunteers()):
         raise ApiError("usage", N_("Choose at most two of the members who have agreed."))
     helpers: JsonValue = None if request.people is None else [*people]
-    return await _record(service, circle.id, {"doors": helpers})
+    return await _add_entry(service, circle.id, {"doors": helpers})
 
 
 async def list_requests(
     service: Service, request: api.ListPosterRequests
 ) -> list[api.PosterRequestRow]:
-    """Return the requests that wait for the owner."""
+    """Return the requests that wait for the owner as steward, with hints on who may be asking.
+
+    Anybody can claim a name, so each is compared with those of present and former members.
+    """
     peer = service.peer_for("")
     circle = await peer.circles.find(request.circle)
-    read = peer.circles.poster_requests
-    found = await asyncio.to_thread(read, circle, with_declined=request.with_declined)
-    earlier = await asyncio.to_thread(peer.circles.replaceable, circle) if found else []
-    faces = await peer.faces([*circle.members, *earlier], is_private=True) if found else {}
-    shapes = {feed: {*shapes_of(e.name), *shapes_of(e.own_name)} for feed, e in faces.items()}
-    taken = set[str]().union(*(shapes.get(feed, ()) for feed in (peer.id, *circle.members)))
-    has_nearby = any(asked.is_nearby and not asked.is_declined for asked in found)
+    requests = await asyncio.to_thread(
+        peer.circles.poster_requests, circle, with_declined=request.with_declined
+    )
+    # The present and former members in whose place a new identity could be admitted.
+    replaceable = await asyncio.to_thread(peer.circles.replaceable, circle) if requests else []
+    faces = await peer.faces([*circle.members, *replaceable], is_private=True) if requests else {}
+    # Names that look alike have a shape in common.
+    shapes = {
+        feed: {*shapes_of(face.name), *shapes_of(face.own_name)} for feed, face in faces.items()
+    }
+    member_shapes = set[str]().union(*(shapes.get(feed, ()) for feed in (peer.id, *circle.members)))
+    # "Nearby" requests were made with an open invitation on the Wi-Fi, and not with the poster.
+    has_nearby = any(received.is_nearby and not received.is_declined for received in requests)
     expects_nearby = has_nearby or peer.own_invitation(circle.id) is not None
     return [
         api.PosterRequestRow(
-            feed=each.feed,
-            name=each.name,
-            note=each.note,
-            code=each.code,
-            asked_s=each.asked_s,
-            door=each.helper,
-            host=each.host,
-            has_namesake=each.has_namesake or not taken.isdisjoint(shapes_of(each.name)),
-            was_removed=each.was_removed,
-            is_declined=each.is_declined,
-            was_here=each.was_here,
-            is_nearby=each.is_nearby,
-            is_among_nearby=expects_nearby and not each.is_nearby,
+            feed=received.feed,
+            name=received.name,
+            note=received.note,
+            code=received.code,
+            asked_s=received.asked_s,
+            door=received.helper,
+            host=received.host,
+            has_namesake=(
+                received.has_namesake or not member_shapes.isdisjoint(shapes_of(received.name))
+            ),
+            was_removed=received.was_removed,
+            is_declined=received.is_declined,
+            was_here=received.was_here,
+            is_nearby=received.is_nearby,
+            is_among_nearby=expects_nearby and not received.is_nearby,
             resembles=[
                 feed
-                for feed in earlier
-                if feed != each.feed and not shapes[feed].isdisjoint(shapes_of(each.name))
+                for feed in replaceable
+                if feed != received.feed and not shapes[feed].isdisjoint(shapes_of(received.name))
             ],
         )
-        for each in found
+        for received in requests
     ]
 
 
@@ -331,29 +398,37 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
         if circle.group is not None and not request.share_history:
             raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
-        if not request.as_new and (again := next((e for e in chosen if e.was_here), None)):
-            words = N_("{name} says that they were here before.", name=again.name)
-            raise ApiError("refused", words, _IN_PLACE_HINT)
+        # Somebody who returns with a new identity would count twice beside their old one.
+        returning = next((received for received in chosen if received.was_here), None)
+        if returning and not request.as_new:
+            message = N_("{name} says that they were here before.", name=returning.name)
+            raise ApiError("refused", message, _IN_PLACE_HINT)
         await asyncio.to_thread(circles.check_poster_keys, circle)
-        check_room(circle, len(chosen))
-        last = circle.last
+        check_room(circle, len(chosen))  # the limit of members
+        last_entry_id = circle.last
         for changes in _additions(chosen):
-            last = (await circles.publish(encode_entry(circle.id, last, changes), circle)).key
-        await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
-    with suppress(ApiError):  # they are admitted, and the helper tries again
+            last_entry_id = (
+                await circles.publish(encode_entry(circle.id, last_entry_id, changes), circle)
+            ).key
+        await _set_declined(
+            service, [received for received in chosen if received.is_declined], is_declined=False
+        )
+    with suppress(ApiError):  # they are admitted anyway, and ``Helper`` sends the keys later
         await Helper.of(service).take_steps()
-    if any(each.host == service.keyring.id for each in chosen):
-        await service.circle_feeds.settle()  # its next check may be seconds away, and a page waits
-    return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
+    if any(received.host == service.keyring.id for received in chosen):
+        # A phone's page at this host waits for the admission. The periodic check of the circles
+        # may be seconds away.
+        await service.circle_feeds.settle()
+    return api.AnsweredRequests(circle.id, [received.feed for received in chosen])
 
 
 def _additions(requests: Sequence[PosterRequest]) -> Iterator[dict[str, JsonValue]]:
-    """Yield the changes that admit people. Those of one entry have the same host, or none."""
-    for host in dict.fromkeys(each.host for each in requests):
-        people = [each for each in requests if each.host == host]
+    """Yield the entries that admit people. An entry names one host, so they are grouped by it."""
+    for host in dict.fromkeys(request.host for request in requests):
+        people = [request for request in requests if request.host == host]
         for start in range(0, len(people), PEOPLE_PER_ENTRY):
-            some = people[start : start + PEOPLE_PER_ENTRY]
-            names: dict[str, JsonValue] = {each.feed: each.name for each in some}
+            batch = people[start : start + PEOPLE_PER_ENTRY]
+            names: dict[str, JsonValue] = {request.feed: request.name for request in batch}
             yield {"add": [*names], "names": names, **({"host": host} if host else {})}
 
 
@@ -363,20 +438,24 @@ async def decline(service: Service, request: api.DeclineRequests) -> api.Answere
     async with circles.lock:
         circle = await stewarded_circle(service, request.circle)
         chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
-        await _mark(service, chosen, is_declined=True)
-    Helper.of(service).release()
+        await _set_declined(service, chosen, is_declined=True)
+    Helper.of(service).release()  # answer the newcomers whose calls are being held
     service.circle_feeds.wake()
-    if any(each.host for each in chosen):
-        with suppress(ApiError):  # they are declined, and the helper tries again
+    if any(received.host for received in chosen):
+        with suppress(ApiError):  # they are declined anyway, and ``Helper`` tells the host later
             await Helper.of(service).take_steps()
-    return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
+    return api.AnsweredRequests(circle.id, [received.feed for received in chosen])
 
 
-async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_declined: bool) -> None:
-    if marks := {request_mark(service.context, each) for each in requests}:
-        kept = [each for each in declined_marks(service.context) if each not in marks]
-        kept += marks if is_declined else ()
-        await _save_declined(service, kept[-DECLINED_MAX:])
+async def _set_declined(
+    service: Service, requests: Sequence[PosterRequest], *, is_declined: bool
+) -> None:
+    """Add requests to the saved list of declined ones, or take them off. It holds hashes."""
+    if marks := {request_mark(service.context, request) for request in requests}:
+        declined = [mark for mark in declined_marks(service.context) if mark not in marks]
+        if is_declined:
+            declined += marks
+        await _save_declined(service, declined[-DECLINED_MAX:])
 
 
 async def _save_declined(service: Service, marks: Sequence[str]) -> None:
@@ -387,29 +466,38 @@ async def _save_declined(service: Service, marks: Sequence[str]) -> None:
 
 
 async def stewarded_circle(service: Service, text: str) -> Circle:
-    """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
+    """Return a circle, given by id or name, with its newest minutes.
+
+    Raises ApiError unless the owner is its steward.
+    """
     circles = service.peer_for("").circles
-    own = service.keyring.id
-    key = (await circles.find(text)).id
-    if not await asyncio.to_thread(circles.has_feed, own):
-        words = N_("Some messages of this circle are not indexed yet.")
-        raise ApiError("refused", words, N_("Try again in a moment."))
-    circle = await circles.find(key)
-    if circle.steward != own:
+    own_id = service.keyring.id
+    circle_id = (await circles.find(text)).id
+    # An entry names the one before it, so none may be written while own entries are not indexed.
+    # The circle is read again after this check, since indexing may have just ended.
+    if not await asyncio.to_thread(circles.has_feed, own_id):
+        message = N_("Some messages of this circle are not indexed yet.")
+        raise ApiError("refused", message, N_("Try again in a moment."))
+    circle = await circles.find(circle_id)
+    if circle.steward != own_id:
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     return circle
 
 
-async def _record(service: Service, key: MsgId, changes: Mapping[str, JsonValue]) -> api.PosterRow:
+async def _add_entry(
+    service: Service, circle_id: MsgId, changes: Mapping[str, JsonValue]
+) -> api.PosterRow:
+    """Add an entry with ``changes`` to the minutes, unless they are empty; return the poster."""
     circles = service.peer_for("").circles
     async with circles.lock:
-        circle = await stewarded_circle(service, key)
+        circle = await stewarded_circle(service, circle_id)
         if changes:
-            await circles.publish(encode_entry(key, circle.last, changes), circle)
-    return await _after_change(service, key)
+            await circles.publish(encode_entry(circle_id, circle.last, changes), circle)
+    return await _after_change(service, circle_id)
 
 
-async def _after_change(service: Service, key: MsgId) -> api.PosterRow:
+async def _after_change(service: Service, circle_id: MsgId) -> api.PosterRow:
+    """Have ``Helper`` answer by the new minutes at once, and return the poster."""
     await service.peer_for("").circles.folded()
     await Helper.of(service).refresh()
-    return await show_poster(service, api.ShowPoster(key))
+    return await show_poster(service, api.ShowPoster(circle_id))

@@ -1,4 +1,8 @@
-"""What both the pages and the commands say about a poster."""
+"""What both the pages and the commands say about a poster, a link for asking to join a circle.
+
+A poster works through a room (a relay server), where helpers take the requests for the steward, or
+through the website of a host, who runs the peers of people with only a phone.
+"""
 
 from lichen.features.invites.api import PosterRequestRow, PosterRow
 from lichen.words import N_, Words, moment_at
@@ -10,12 +14,14 @@ OBSTACLES = {
     "unlisted": _UNTIL_REPLACED,
     "full": _UNTIL_REPLACED,
 }
+"""Why a helper gets no requests, by ``PosterRow.obstacle``."""
 WARNINGS = {
     "exposed": N_("Replace the poster: somebody who was removed could read new requests."),
     "new-doors": N_("Replace the poster, so that requests reach the new helpers."),
     "crowded": N_("Replace the poster: it is filling up."),
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
+"""The text for each ``PosterRow.warning``. "Doors" is the stored word for helpers."""
 NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
 NOWHERE = N_("A poster needs a room or a host.")
 BROWSER_WARNING = N_(
@@ -23,6 +29,7 @@ BROWSER_WARNING = N_(
     "computer. Choose “Advanced” or “Show details”, and go on. This page never asks for a password "
     "or recovery words."
 )
+"""For a host at a Wi-Fi address, whose certificate is self-signed."""
 _STATES = {
     "none": N_("There is no poster yet."),
     "expired": N_("This poster has expired."),
@@ -31,34 +38,39 @@ _STATES = {
 }
 
 
-def poster_status(poster: PosterRow, words: Words) -> str:
+def poster_status(poster: PosterRow, translator: Words) -> str:
     """Return the last day of a poster, or why it takes no requests."""
     if poster.state != "open" or poster.expires_s is None:
-        return words.translate(_STATES[poster.state])
+        return translator.translate(_STATES[poster.state])
+    # If the poster expires exactly at midnight, its last day is the one before.
     day = moment_at(poster.expires_s - 1).date()
-    return words.translate(N_("Last day to ask: {day}", day=words.date(day)))
+    return translator.translate(N_("Last day to ask: {day}", day=translator.date(day)))
 
 
 def may_be_known(request: PosterRequestRow) -> bool:
-    """Return whether the steward is asked in whose place somebody comes, before admitting them."""
+    """Return whether somebody may be a member with a new identity, who would count twice.
+
+    The steward is then asked in whose place they come, before admitting them.
+    """
     return request.was_here or bool(request.resembles)
 
 
 def awaits_host(name: str) -> str:
-    """Return who has to agree to a poster."""
+    """Return the sentence that says which host has yet to agree to a poster."""
     return N_("Phones can use this poster once {name} has agreed to it as their host.", name=name)
 
 
 def cautions(request: PosterRequestRow) -> list[str]:
     """Return what a steward should notice about a request before admitting."""
-    found: list[str] = []
+    texts: list[str] = []
     if request.was_here:
-        found.append(N_("Says they were here before"))
+        texts.append(N_("Says they were here before"))
     if request.has_namesake or request.resembles:
-        found.append(N_("Same name as somebody else"))
-    # Only an invitation's digits cannot be chosen, so it matters which way a request came.
+        texts.append(N_("Same name as somebody else"))
+    # The six digits of an open invitation on a Wi-Fi are agreed by both sides. With a poster, an
+    # impostor could try keys until they get the same digits. So it matters how a request came.
     if request.is_among_nearby:
-        found.append(N_("Asks by poster, not on this Wi-Fi"))
+        texts.append(N_("Asks by poster, not on this Wi-Fi"))
     if request.was_removed:
-        found.append(N_("Was removed earlier"))
-    return found
+        texts.append(N_("Was removed earlier"))
+    return texts
