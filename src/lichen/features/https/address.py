@@ -3,7 +3,7 @@
 A ``SiteAddress`` has either the owner's ``domain``, or a ``name`` that a room (a relay server)
 lends under its own domain and forwards to this peer. HTTPS comes from one of three sources: the
 owner's certificate files, a reverse proxy on this computer, or a certificate that Lichen orders
-from an authority by the ACME protocol. Settings that would be ignored are refused.
+from an authority by the ACME protocol.
 """
 
 import re

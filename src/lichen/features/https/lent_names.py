@@ -4,9 +4,9 @@ A room is a relay server. It can lend a member a name under its domain, such as
 ``ana.room.example``, whose first part is the *label*. A peer at home thus has a public site without
 opening a port. ``website.py`` borrows and saves the name, and ``entrances.py`` listens to it.
 
-The peer keeps a stream open on its connection to the room, the *carrier*. For each browser that
-connects to the name, the room sends a *ticket* with a secret. The peer dials the room again and
-sends that secret, and the room joins the two connections. TLS ends here, not at the room.
+The peer's connection to the room is the *carrier*, on which it keeps a stream open. For each
+browser that connects to the name, the room sends a *ticket* with a secret. The peer dials the room
+again and sends that secret, and the room joins the two connections. TLS ends here, not at the room.
 """
 
 import asyncio

@@ -180,9 +180,9 @@ class Order:
                 if challenge.error
             )
             # "caa": a DNS record forbids this authority, so checking ports would not help.
-            return (
-                _refusal_error(failed) if failed.code == "caa" else self._failed_check_error(failed)
-            )
+            if failed.code == "caa":
+                return _refusal_error(failed)
+            return self._failed_check_error(failed)
         if isinstance(error, errors.IssuanceError):
             return _refusal_error(error.error)
         # These two codes are passing faults of the authority, and no refusal of this order.

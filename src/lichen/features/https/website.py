@@ -216,10 +216,9 @@ class Website:
         site = self._site
         if site is None:  # not configured, unless there is a file that could not be read
             message = N_("The settings in {path} cannot be read.", path=self._file)
-            is_damaged = os.path.lexists(self._file)
-            return (
-                ApiError("damaged", message, N_("Set the address again.")) if is_damaged else None
-            )
+            if os.path.lexists(self._file):
+                return ApiError("damaged", message, N_("Set the address again."))
+            return None
         if not site.is_reachable:
             return site.error or _not_forwarded(site.settings.host)
         if site.certificate.is_valid or not self.address.uses_authority:

@@ -312,7 +312,7 @@ async def create_command(
     out.info(message.format(time=WORDS.moment(created.expires_s)))
     if short:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
-    # Say what the friend needs to reach the addresses in the link.
+    # Say so if the link works only through Tor or a common friend.
     elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
         out.info(WORDS.translate(needs))
 

@@ -1,9 +1,9 @@
 """``rooms``: the rooms that this peer has joined. To run a room, see the package ``servers``.
 
-A room is a server that relays connections between peers, and stores no messages. Its attendants are
-the peers that are in it now. A member can be reached through it, while a guest can only reach
-others. An alias is a public link that leads to a member. The commands' docstrings are their help
-texts. An empty ``--room`` means the only joined room.
+A room is a server that relays connections between peers. Its attendants are the peers that are in
+it now. A member can be reached through it, while a guest can only reach others, unless the room is
+open to all. An alias is a public link that leads to a member. The commands' docstrings are their
+help texts. An empty ``--room`` means the only joined room.
 """
 
 import click

@@ -4,8 +4,8 @@ It lists the requests made with a poster (a reusable link), or with an open invi
 on the Wi-Fi). "Applicants" are different: they have asked with a message of their own, and are
 answered on the page of the circle's minutes.
 
-The list never changes while it is shown, so that nobody is admitted unseen. ``watch_requests`` only
-offers to reload it.
+A list of requests never changes while it is shown, so that nobody is admitted unseen.
+``watch_requests`` offers to reload the page; only an empty page reloads by itself.
 
 Somebody who returns with a new identity would count twice. So they are sent to the page
 ``replacement``, which admits them in place of their old one.
@@ -35,7 +35,7 @@ SHOWN_MAX = 300
 
 
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """List the waiting requests, or with ``?declined`` the declined ones in reverse order.
+    """List the waiting requests, or with ``?declined`` the declined ones, newest first.
 
     ``?admitted=N`` says how many people the form has just admitted.
     """
@@ -47,7 +47,8 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     rows = await request.call(OfflineClient(visit.service))
     waiting = [row for row in rows if not row.is_declined]
     declined = [row for row in reversed(rows) if row.is_declined]
-    # If only applicants wait, lead to them, unless the steward has just used this page.
+    # If this page has no request, not even a declined one, lead to the applicants. A query or an
+    # error means that the steward has just used this page.
     if circle.applicants() and not (rows or visit.query or error):
         return Moved(f"{path}/minutes#requests")
     listed = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
@@ -78,7 +79,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "has_poster": bool(circle.posters),
         "is_hidden": not visit.service.lan.allows_beeps,  # members cannot find it on the Wi-Fi
     }
-    return replace(page, template_only=invitation_data)  # left out of the page's JSON form
+    return replace(page, template_only=invitation_data)  # null in the page's JSON form
 
 
 def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[str]:
@@ -145,16 +146,16 @@ def _replacement_path(circle_id: MsgId, row: api.PosterRequestRow, admitted_coun
 async def watch_requests(visit: OwnVisit) -> JsonValue:
     """Return a notice if the waiting requests are not those of the page's ``version``.
 
-    A page that lists no requests has no version, and is told how many people wait.
+    The poster's page sends no version, and is told how many people wait.
     """
     circles = visit.peer.circles
     circle_id = message_in(visit.query.get("circle", ""))
     await circles.folded()
     circle = await asyncio.to_thread(circles.get, circle_id) if circle_id else None
     waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []
-    if not waiting or digest_of([request.code for request in waiting]) == visit.query.get(
-        "version"
-    ):
+    if not waiting:
+        return None
+    if digest_of([request.code for request in waiting]) == visit.query.get("version"):
         return None
     translator = visit.words
     if "version" in visit.query:

@@ -8,8 +8,8 @@ A friend link makes two people follow each other, and may lead into a circle. A 
 opened at a server to get the friend link behind it. A poster is a short link for asking to join a
 circle, and has its own form. A room is a relay server, and a pub one that stores feeds.
 
-``visit.device`` means that a paired phone sends the request. It must not make the peer dial private
-addresses. ``visit.peer.host`` means that the owner's peer runs on somebody else's computer.
+``visit.device`` means that a paired phone sends the request. It must not make the peer dial a new
+private address. ``visit.peer.host`` means that the owner's peer runs on somebody else's computer.
 """
 
 import asyncio
@@ -133,7 +133,7 @@ async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: Sho
     if has_room and circle and own_id in circle.members and circle.has_joined(own_id):
         return Moved(circle_path(circle.id))
     if form.get("confirmed"):
-        # A paired phone must not make the peer dial a private address.
+        # A paired phone must not make the peer dial a private address that it does not know.
         usable = await permitted_link(visit.service, link) if visit.device else link
         name = form.get("name", "")
         note = form.get("note", "")

@@ -44,14 +44,14 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     places = await meeting_places(visit)
     data = {
         **places,
-        # Whether the friend can reach this peer without a room: directly, or at its own site.
+        # Whether this peer has a public address, or a public site that serves this circle link.
         "is_public": places["is_public"] or bool(rendezvous.site_addresses(visit.service, linked)),
         # A steward can make a link for a member's new identity, if there are or were others.
         "can_replace": circle and is_steward and (len(circle.ever_members) > 1 or circle.continues),
         "replaced": replaced,
         "faces": await visit.peer.faces([replaced] if replaced else [], is_private=True),
         "circle": linked,
-        # A name that only private circles know goes only into a link to a private circle.
+        # ``is_public`` avoids a name that only private circles know; see ``own_name``.
         "own_name": await own_name(visit.service, is_public=not (linked and linked.group)),
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
@@ -93,7 +93,8 @@ async def show_link(visit: OwnVisit) -> Answer:
     rows = [request for request in requests_of(visit.service) if request.link == issued.id]
     link = invites.parse_invite(issued.link)
     data = {
-        "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",  # to reach it
+        # A note if the link works only through Tor or a common friend.
+        "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",
         "requests": rows,
         "given": issued,
         "circle": circle,

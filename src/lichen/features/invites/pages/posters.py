@@ -42,7 +42,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "steward": circle.steward,
         "is_continuation": circle.continues is not None,
         "has_room": bool(visit.service.rooms.joined),  # the owner is in any room
-        "has_doors": bool(circle.poster and circle.poster.room),  # helpers work only through one
+        "has_doors": bool(circle.poster and circle.poster.room),  # helpers need a room
         "is_private": circle.group is not None,
         "can_have_host": can_have_host(visit.service, circle),  # somebody is known who could host
         "is_hosting": is_hosting(visit.service),
@@ -98,7 +98,7 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     circle = await asyncio.to_thread(visit.peer.circles.get, poster.circle)
     data = {
         "title": poster.name,
-        # A name that only private circles know is not printed on a public circle's poster.
+        # ``is_public`` avoids a name that only private circles know; see ``own_name``.
         "own_name": await own_name(visit.service, is_public=not (circle and circle.group)),
         "path": path,
         "host": poster.host,

@@ -67,7 +67,7 @@ async def show_room(
     end = first + ATTENDANTS_PER_PAGE
     data = {
         "room": room_state(visit.service, room),
-        # The failed attempts to connect to the room; empty while it is connected.
+        # The room's addresses, and how dialling them goes; empty while it is connected.
         "attempts": [row for row in address_rows(visit) if row.peer == room.id],
         "attendants": attendants[first:end],
         "more_from": end if end < len(attendants) else None,

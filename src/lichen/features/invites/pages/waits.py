@@ -169,8 +169,8 @@ def _pending_wait(visit: OwnVisit, pending: PendingCircle) -> Wait:
         advice = N_("Keep Lichen running. You may be asked for this number:")
         return Wait(pending, pending.status, advice, code)
     application = Applications.of(visit.service).get(pending.id)
-    # The owner is one of the poster's helpers, and is asking after a restore. Nobody else may take
-    # requests, but any member can give them their messages back.
+    # The owner is one of the poster's helpers, and is asking after a restore. There may be no other
+    # helper to answer, but any member can give the owner their messages back.
     if application and pending.awaits == "door" and visit.peer.id in application.doors:
         advice = N_("To get your circle back, connect to a member in the room.")
         return Wait(pending, pending.status, advice, room=application.room.peer)

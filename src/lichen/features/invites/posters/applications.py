@@ -70,7 +70,7 @@ from lichen.words import N_
 PAUSE_S_MIN = 0.5
 """The time between the starts of two rounds. It doubles while nothing changes."""
 PAUSE_S_MAX = 15.0
-"""The longest such time. A helper holds its answer for 20 s, so a call stays open."""
+"""The longest such time. A helper holds its answer for longer, so no decision is missed."""
 DECLINED_PAUSE_S_MAX = 600.0
 """The longest such time after "declined" or "moved", which rarely change again."""
 STRAGGLERS_S = 2.0
@@ -284,11 +284,8 @@ class Applications(Part):
         if application is None or application.circle.refusal is None:
             return application
         is_recent = time.time() < application.circle.accepted_s + AWAITED_S_MAX
-        return (
-            application
-            if application.circle.refusal in ("declined", "moved") and is_recent
-            else None
-        )
+        may_change = application.circle.refusal in ("declined", "moved")
+        return application if may_change and is_recent else None
 
     @contextmanager
     def _attempt(self, circle_id: MsgId) -> Iterator[None]:

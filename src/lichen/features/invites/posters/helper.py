@@ -376,15 +376,14 @@ class Helper(Part):
         sent = self._peer.circles.forwarded(circle)
         if request.signature in posters.declined_signatures(circle, sent):
             return "declined"
-        # A new request needs this host's agreement to the poster. One that was forwarded outlasts
-        # it.
+        # A new request needs this host's agreement to the poster. A forwarded request stays valid
+        # when that agreement ends.
         if all(statement.content.get("signature") != request.signature for statement in sent):
             return None if self._peer.id in circle.poster_hosts() else "revoked"
         # The host repeats a request by itself, which must not ask again for a former member.
-        is_former = request.feed in circle.ever_members and request.feed not in self._open_requests(
-            circle
-        )
-        return "declined" if is_former else None
+        if request.feed in circle.ever_members and request.feed not in self._open_requests(circle):
+            return "declined"
+        return None
 
     def _site_refusal(self, circle: Circle, request: SignedRequest) -> Refusal | None:
         """Return why this host does not forward a request at its site; None lets ``_state`` decide.

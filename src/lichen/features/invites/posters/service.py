@@ -407,9 +407,8 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         check_room(circle, len(chosen))  # the limit of members
         last_entry_id = circle.last
         for changes in _additions(chosen):
-            last_entry_id = (
-                await circles.publish(encode_entry(circle.id, last_entry_id, changes), circle)
-            ).key
+            entry = await circles.publish(encode_entry(circle.id, last_entry_id, changes), circle)
+            last_entry_id = entry.key
         await _set_declined(
             service, [received for received in chosen if received.is_declined], is_declined=False
         )
