@@ -1,4 +1,9 @@
-"""Check, repair, plain backups and disk usage of a data folder."""
+"""Check, repair, plain (unencrypted) backups and disk usage of a data folder.
+
+This is only the feature's declaration. ``lichen --help`` imports it, so it names its methods and
+the modules of its commands instead of importing them. Automatic backups and ``lichen restore``
+belong to the feature ``recovery``.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

@@ -1,6 +1,13 @@
-"""The requests and results of maintenance.
+"""The requests and results of maintenance: check, repair, backup, rebuild and disk usage.
 
-A long task streams its progress, and last its result, which has the member ``done``.
+Commands send the requests, and ``service.py`` answers them. ``METHOD`` is a request's name in the
+peer's local API, and its fields are the arguments. The docstrings go into the API's reference.
+
+A long task streams its progress, and last its result, which has the member ``done``. The records
+are untagged JSON, so ``_type_of`` tells a client which type to decode each as.
+
+The *log* has all stored messages. *Views* are the tables that are built (*folded*) from it, and
+*blobs* are files such as pictures.
 """
 
 from collections.abc import Mapping
@@ -19,6 +26,7 @@ from lichen.store.maintenance.report import Progress, RepairResult, RestoredMemb
 from lichen.store.maintenance.servers import RestoredServer
 
 ASIDE: Final = "aside"
+"""The ``stage`` by which a ``SteppingAside`` is told from a record of progress."""
 
 
 class DamageRow(Record, frozen=True):
@@ -28,7 +36,7 @@ class DamageRow(Record, frozen=True):
     """A database (``log``, ``local``, ``views``, ``private``), ``feed``, ``fork`` or ``blob``."""
     feed: FeedId | None
     sequence: int | None
-    """The first invalid message of the feed."""
+    """The first invalid message of the feed, or null if the finding names none."""
     blob: BlobId | None
     words: str
     """What is wrong, in English."""
@@ -44,6 +52,7 @@ class CheckReport(Record, frozen=True):
     feeds: int
     signatures: int
     forks: int
+    """How many stored proofs of a forked feed were examined."""
     blobs: int
     damages: list[DamageRow]
     omitted: int
@@ -51,7 +60,10 @@ class CheckReport(Record, frozen=True):
 
 
 class SteppingAside(Record, frozen=True):
-    """The running peer closes its directory. Only ``lichen fsck --heal`` has this record."""
+    """The running peer closes its data folder for a repair.
+
+    Only ``lichen fsck --heal`` has this record.
+    """
 
     stage: Literal["aside"] = ASIDE
 
@@ -64,7 +76,7 @@ class Checked(Record, frozen=True, kw_only=True):
     healed: RepairResult | None
     """Null unless ``lichen fsck --heal`` has repaired something."""
     is_peer_back: bool | UnsetType = UNSET
-    """Whether a peer that paused for the repair runs again."""
+    """Whether a peer that paused for the repair runs again. Absent if none paused."""
 
 
 FsckRecord = Progress | SteppingAside | Checked
@@ -76,7 +88,11 @@ class Fsck(OwnStreamRequest[FsckRecord]):
     METHOD = "lichen.fsck"
 
     depth: str = "chain"
-    """``quick``, ``chain`` or ``full``."""
+    """``quick`` checks the files, and feeds for gaps.
+
+    ``chain`` adds each message's text and id, and each feed's newest signature. ``full`` adds every
+    signature.
+    """
     blobs: bool | None = None
     """Whether to check blobs. By default only a full check does."""
     heal: bool = False
@@ -107,7 +123,7 @@ class BackedUp(Record, frozen=True, kw_only=True):
 
 
 class BackUp(OwnStreamRequest[Progress | BackedUp]):
-    """Write a backup."""
+    """Write an unencrypted backup."""
 
     METHOD = "lichen.backup"
 
@@ -132,9 +148,11 @@ class Restored(Record, frozen=True, kw_only=True):
     """The path where the secret key belongs."""
     manifest: Manifest
     blobs_damaged: int
+    """How many blobs of the backup were damaged, and left out."""
     blobs_missing: int
+    """How many blobs the backup should have had, but lacked."""
     links_closed: int
-    """How many friend links were revoked."""
+    """How many friend links were revoked, since they may have been used after the backup."""
     members: RestoredMembers | UnsetType = UNSET
     """For a host, the members that came back, and how far the restore reaches."""
     messages_unread: int = 0
@@ -169,7 +187,7 @@ class Rebuild(OwnStreamRequest[RebuildProgress]):
     METHOD = "lichen.rebuild"
 
     views: tuple[str, ...] = ()
-    """Their names. By default all are rebuilt."""
+    """The names of the views. By default all are rebuilt."""
 
 
 class DiskUsage(Record, frozen=True):
@@ -178,10 +196,11 @@ class DiskUsage(Record, frozen=True):
     size: int = msgspec.field(name="bytes")
     """The size of the log and the views."""
     unused_bytes: int
+    """The free space inside the log's file, which compacting would release."""
     feed_limit: int
     """The limit per feed; 0 means no limit."""
     limited_feeds: list[FeedId]
-    """The feeds that have reached that limit."""
+    """The feeds that have reached that limit, so that no more of them is fetched."""
     feeds: list[FeedSize]
     """The largest feeds."""
 
@@ -199,11 +218,12 @@ class LimitFeeds(OwnRequest[int], forbid_unknown_fields=True):
     """Return the limit per feed in bytes; 0 means no limit."""
 
     METHOD = "lichen.feedLimit"
+    # Without ``bytes``, the method changes nothing, and so also works on a read-only data folder.
     READS = "without arguments"
     POSITIONAL = ("bytes",)
 
     size: int | None = msgspec.field(name="bytes", default=None)
-    """A limit to set first."""
+    """A limit to set first; 0 removes the limit."""
 
 
 class Compact(OwnRequest[Space]):

@@ -1,7 +1,14 @@
-"""Clients that run maintenance for a command, in the running peer or in this process.
+"""Clients that run ``lichen fsck`` and ``lichen backup``, in the running peer or in this process.
 
-Without a running peer the directory is locked, but not opened as a store: that would need intact
-files, which is what is being checked.
+``open_maintenance`` chooses one of three:
+
+- ``SocketClient``: a peer is running, and does the check or the backup itself.
+- ``OfflineMaintenance``: this process does the work. It locks the data folder, but does not open it
+  as a store, since that would need intact files, which is what is being checked.
+- ``RepairClient``: a peer is running, and has to close its files while this process repairs them.
+
+A request's ``stream`` works with each of them. It calls ``source`` with the method's name and
+arguments, and gets JSON records. ``is_live`` says whether the client talks to a running peer.
 """
 
 import asyncio
@@ -30,7 +37,7 @@ LOCK_POLL_S = 0.1
 
 
 class OfflineMaintenance:
-    """Maintains a directory that no peer is running on, without opening its store."""
+    """Checks, repairs or backs up a data folder in this process, without opening its store."""
 
     is_live = False
 
@@ -42,40 +49,46 @@ class OfflineMaintenance:
         """Answer ``api.BackUp`` or ``api.Fsck`` as a peer would. Raises ApiError."""
         request = api.BackUp.parse(args) if name == api.BackUp.METHOD else api.Fsck.parse(args)
         repairs = isinstance(request, api.Fsck) and request.heal
-        with store_errors(), ExitStack() as held:
-            is_held = True
+        with store_errors(), ExitStack() as stack:
+            has_lock = True
             try:
-                held.enter_context(DirectoryLock(self._home.directory))
+                stack.enter_context(DirectoryLock(self._home.directory))
             except NotWritable, DataDirLocked:
                 # A check or backup can still read a locked or read-only directory.
                 if repairs:
                     raise
-                is_held = False
-            async with aclosing(self._run(request, is_held=is_held)) as records:
+                has_lock = False
+            async with aclosing(self._run(request, has_lock=has_lock)) as records:
                 async for record in records:
                     yield to_json(record)
 
     def _run(
-        self, request: api.BackUp | api.Fsck, *, is_held: bool
+        self, request: api.BackUp | api.Fsck, *, has_lock: bool
     ) -> AsyncGenerator[api.FsckRecord | api.BackedUp]:
         directory = self._home.directory
         if isinstance(request, api.BackUp):
             return back_up(directory, request)
-        return check(directory, formats_of(directory, self._settings), request, saves_audit=is_held)
+        # Saving which signatures were verified writes to the log, and so needs the lock.
+        formats = formats_of(directory, self._settings)
+        return check(directory, formats, request, saves_audit=has_lock)
 
 
 class RepairClient:
-    """Repairs the directory of a running peer, which closes it for that time.
+    """Repairs the data folder of a running peer, which closes it for that time.
 
-    The peer checks first, and keeps running if nothing is damaged. Otherwise it closes every file
-    before any is replaced. Two locks (``store.lock``) decide who owns the directory; the system
-    releases them if their holder dies.
+    The peer checks first, and keeps running if nothing is damaged. Otherwise this process takes the
+    repair lock and asks the peer to step aside. The peer closes every file and releases the
+    folder's lock, which this process then takes to repair. Once both locks are free, the peer
+    reopens the folder. The system releases the locks of a process that dies, so the peer resumes
+    then too.
     """
 
     is_live = True
 
     def __init__(self, home: Home, settings: Settings, peer: SocketClient) -> None:
-        self._home, self.peer, self._offline = home, peer, OfflineMaintenance(home, settings)
+        self._home = home
+        self.peer = peer
+        self._offline = OfflineMaintenance(home, settings)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Answer ``api.Fsck``. Raises ApiError."""
@@ -87,9 +100,11 @@ class RepairClient:
     async def _repair(self, request: api.Fsck) -> AsyncGenerator[api.FsckRecord]:
         if not await self._is_known_to_be_damaged():
             async for record in api.Fsck("full", request.blobs).stream(self.peer):
+                # This result is not passed on: the repair checks again, and yields its own.
                 if found_damage(record):
                     break
                 yield record
+            # Nothing is damaged, and the result has been yielded.
             else:
                 return
         with store_errors(), DirectoryLock(self._home.directory, REPAIR_LOCK_FILE):
@@ -98,12 +113,14 @@ class RepairClient:
             await self._wait_unlocked()
             async for record in request.stream(self._offline):
                 if isinstance(record, api.Checked):
+                    # Held back, since the peer can only return after the repair lock is released.
                     checked = record
                 else:
                     yield record
-        yield replace(checked, is_peer_back=await self._is_back())
+        yield replace(checked, is_peer_back=await self._wait_until_back())
 
     async def _is_known_to_be_damaged(self) -> bool:
+        """Return whether the peer has already noticed damage, so that it need not check first."""
         from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (only for a repair)
 
         try:
@@ -122,7 +139,7 @@ class RepairClient:
                 return
             await asyncio.sleep(LOCK_POLL_S)
 
-    async def _is_back(self) -> bool:
+    async def _wait_until_back(self) -> bool:
         """Wait until the peer answers again; return False after a timeout."""
         deadline = time.monotonic() + PEER_S_MAX
         while time.monotonic() < deadline:
@@ -140,10 +157,11 @@ MaintenanceClient = SocketClient | OfflineMaintenance | RepairClient
 async def open_maintenance(
     home: Home, settings: Settings, *, repairs: bool = False, backs_up: bool = False
 ) -> AsyncIterator[MaintenanceClient]:
-    """Yield a maintenance client: the running peer, or one that works on the directory itself.
+    """Yield a maintenance client: the running peer, or one that works on the folder itself.
 
-    With ``repairs`` a running peer closes its directory for the repair. With ``backs_up``, a server
-    is left out: a room has no methods, and a pub's service can often write only to its own folder.
+    With ``repairs``, a running peer closes its folder for the repair. With ``backs_up``, this
+    process copies the folder of a room or pub even if that is running: a room has no methods, and a
+    pub's service can often write only to its own folder. Raises ApiError.
     """
     if backs_up and home.server_kind:
         with store_errors():
@@ -158,6 +176,7 @@ async def open_maintenance(
     with store_errors():
         refuse_unfinished_restore(home.directory)
     if not (home.directory / LOG_FILE).exists():
+        # A key or settings show that the folder was in use, and is not just the wrong one.
         if home.secret.exists() or (home.directory / LOCAL_FILE).exists():
             raise ApiError(
                 "damaged",

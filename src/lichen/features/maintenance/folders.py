@@ -1,4 +1,15 @@
-"""Folders that the owner chooses for backups, as people type their paths."""
+"""Parses and checks the paths that the owner gives for a backup, often in a web form.
+
+No shell has processed such a text. It may be pasted with quotes, begin with ``~``, or be a
+``file://`` address.
+
+The peer may also see other files than its owner does. As a system service or in a container, it can
+have *private places*, where the same path leads elsewhere, or which are deleted with the container.
+A backup there would be out of the owner's reach, so it is refused. So is one that would be deleted
+with Termux, the app in which Lichen runs on Android.
+
+"Blocks" means that a function may wait for a disk, so the peer calls it in a thread.
+"""
 
 import os
 import re
@@ -16,16 +27,19 @@ SHARED_STORAGE_HINT = N_(
     "The shared storage is /sdcard. To allow access to it, run: termux-setup-storage"
 )
 _QUOTED = re.compile(r"""["“”„](?P<double>.*?)["“”]?|'(?P<single>.*?)'?""", re.DOTALL)
+"""A text in straight or typographic quotes. The closing one may be missing."""
 
 
 def parse_path(typed: str) -> Path:
     """Return the absolute path of a text with quotes, ``~`` or ``file://``. Raises ApiError."""
     text = typed if os.path.lexists(typed) else typed.strip()  # a name can end with a space
     if quoted := _QUOTED.fullmatch(text):
+        # Within single quotes, a shell writes an apostrophe as '\''.
         text = quoted["double"] or (quoted["single"] or "").replace("'\\''", "'")
     if text.startswith("file://"):  # as file managers copy it
         text = path_of_uri(text)
     # Unlike Path's methods, the functions of os.path do not raise for a long or forbidden name.
+    # No path can contain NUL, so that is replaced.
     path = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
     if not path.is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
@@ -52,26 +66,31 @@ def missing_disk_hint(on_computer: str) -> str:
 def parse_backup_folder(typed: str, data_folder: Path) -> Path:
     """Like ``parse_folder``, for a folder in which a backup outlasts the peer. Blocks.
 
-    A page has no command to compare places with, so the peer judges by its own mounts.
+    A command can compare what a path means to it and to the peer. A web page cannot, so the peer
+    judges by its own mounts.
     """
     from lichen.api.shared_paths import is_private_place  # noqa: PLC0415 (slow, and not for --help)
 
     path = parse_path(typed)
     if is_deleted_with_termux(path):
-        words = N_("A backup in {path} would be deleted with Termux.", path=path)
-        raise ApiError("refused", words, SHARED_STORAGE_HINT)
+        message = N_("A backup in {path} would be deleted with Termux.", path=path)
+        raise ApiError("refused", message, SHARED_STORAGE_HINT)
     if is_private_place(path, data_folder):
-        raise _private_place(path, data_folder)
+        raise _private_place_error(path, data_folder)
     return parse_folder(typed)
 
 
 def refuse_hidden(path: Path, data_folder: Path) -> None:
-    """Raise ApiError if the peer's service cannot see what its owner has at a path. Blocks."""
+    """Raise ApiError if the peer's service cannot see what its owner has at a path. Blocks.
+
+    If the data folder is hidden too, the owner works in the same sandbox, and sees the same files.
+    """
     if is_hidden_from_system(path) and not is_hidden_from_system(data_folder):
-        raise _private_place(path, data_folder)
+        raise _private_place_error(path, data_folder)
 
 
-def _private_place(path: Path, data_folder: Path) -> ApiError:
+def _private_place_error(path: Path, data_folder: Path) -> ApiError:
+    """Return the error for a private place, with a usable folder as its hint if any is known."""
     from lichen.api.shared_paths import writable_folders  # noqa: PLC0415 (slow, and not for --help)
 
     folders = writable_folders(data_folder)
@@ -92,5 +111,8 @@ def still_packed(path: Path | str) -> ApiError:
 
 
 def spell_path(path: Path) -> str:
-    """Return an absolute path for a form: as a ``file://`` address if its name is not UTF-8."""
+    """Return an absolute path as a text for a form, which ``parse_path`` reads back.
+
+    A name that is not UTF-8 becomes a ``file://`` address.
+    """
     return str(path) if is_text(path) else path.as_uri()

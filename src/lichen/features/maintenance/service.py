@@ -1,6 +1,15 @@
 """Maintenance of a data folder: check, repair, backup, restore, rebuild and disk usage.
 
-A running peer does this work throttled. ``client.py`` does it on a directory that is not in use.
+The work on the files is in ``store/maintenance``, as blocking iterators of progress. This module
+runs those in threads, and turns them into the records of ``api.py``.
+
+The functions that take a ``Service`` are methods of an open peer, listed in ``METHODS``. ``check``,
+``back_up`` and ``restore`` need only a folder, so commands can use them without a peer
+(``client.py``). A peer checks and backs up *throttled*: it idles half the time, to leave room for
+its other work. It never repairs, since that replaces files which it has open. It *steps aside*
+instead: it closes the folder until ``lichen fsck --heal`` has released the repair lock.
+
+The *log* has all stored messages, and *views* are the tables that are built (*folded*) from it.
 """
 
 import asyncio
@@ -56,6 +65,8 @@ async def fsck(service: Service, request: api.Fsck) -> AsyncIterator[api.FsckRec
     _refuse_without_log(service.home.directory)
     formats = {service.format.name: service.format}
     async for record in check(service.home.directory, formats, request, is_throttled=True):
+        # Status reports then show the damage, and a later repair need not have the peer check
+        # again.
         if found_damage(record):
             service.store.health.note_error(StoreReadFailed(DAMAGED))
         yield record
@@ -68,6 +79,7 @@ def found_damage(record: api.FsckRecord) -> bool:
 
 async def step_aside(service: Service, _request: api.StepAside) -> bool:
     """Close the data folder for a repair. Raises ApiError."""
+    # The peer stays closed only while that lock is held.
     if not is_locked(service.home.directory, REPAIR_LOCK_FILE):
         raise ApiError("refused", N_("No program is about to repair this folder."))
     _refuse_without_log(service.home.directory)
@@ -99,18 +111,20 @@ def _refuse_without_log(directory: Path) -> None:
 async def rebuild(service: Service, request: api.Rebuild) -> AsyncIterator[api.RebuildProgress]:
     """Rebuild views from the log. Raises ApiError."""
     store = service.store
-    known = [progress.name for progress in store.views.progress()]
-    names = request.views or known
-    if any(name not in known for name in names):
+    all_names = [progress.name for progress in store.views.progress()]
+    names = request.views or all_names
+    if any(name not in all_names for name in names):
         raise ApiError(
             "not-found",
             N_("There is no such view."),
-            N_("Available: {names}.", names=", ".join(sorted(known))),
+            N_("Available: {names}.", names=", ".join(sorted(all_names))),
         )
 
     def rows() -> list[api.ViewRow]:
         return [
-            api.ViewRow(**asdict(each)) for each in store.views.progress() if each.name in names
+            api.ViewRow(**asdict(progress))
+            for progress in store.views.progress()
+            if progress.name in names
         ]
 
     await asyncio.wrap_future(store.rebuild(names))
@@ -130,32 +144,35 @@ async def check(
     saves_audit: bool = False,
     is_throttled: bool = False,
 ) -> AsyncGenerator[Progress | api.Checked]:
-    """Check a directory, and repair it if the request says so.
+    """Check a data folder, and repair it if the request says so. Yields the result last.
 
-    ``saves_audit`` records in the log which signatures were checked; the caller must hold its lock.
+    Some signatures are stored unverified, and verified later by the *audit*. With ``saves_audit``,
+    a full check records in the log that this is done. For that, or for a repair, the caller must
+    hold the folder's lock.
     """
-    depth = Depth.FULL if request.heal else _depth(request.depth)
+    depth = Depth.FULL if request.heal else _parse_depth(request.depth)
+    # None chooses the number of threads by the cores.
     threads = await asyncio.to_thread(SignatureThreads, 1 if is_throttled else None)
     try:
-        work = Check(
+        folder_check = Check(
             directory,
             formats,
             threads,
             depth,
-            has_blobs=depth is Depth.FULL if request.blobs is None else request.blobs,
+            has_blobs=(depth is Depth.FULL) if request.blobs is None else request.blobs,
             rows_max=THROTTLED_ROWS if is_throttled else SLICE_ROWS,
         )
-        async for record in run_steps(work.run(), is_throttled=is_throttled):
+        async for record in run_steps(folder_check.run(), is_throttled=is_throttled):
             yield record
         if saves_audit:
-            await asyncio.to_thread(settle_audit, directory, work.report)
+            await asyncio.to_thread(settle_audit, directory, folder_check.report)
         healed = None
-        if request.heal and not work.report.is_whole:
+        if request.heal and not folder_check.report.is_whole:
             repair = Repair(directory, formats, threads)
-            async for record in run_steps(repair.run(work.report.damages)):
+            async for record in run_steps(repair.run(folder_check.report.damages)):
                 yield record
             healed = repair.result
-        yield api.Checked(report=_check_report(work.report), healed=healed)
+        yield api.Checked(report=_check_report(folder_check.report), healed=healed)
     finally:
         await asyncio.to_thread(threads.close)
 
@@ -163,26 +180,33 @@ async def check(
 async def back_up(
     directory: Path, request: api.BackUp, *, is_throttled: bool = False
 ) -> AsyncGenerator[Progress | api.BackedUp]:
-    """Write a backup of a directory."""
+    """Write an unencrypted backup of a data folder, and yield the result last."""
     path = Path(request.path)
+    # A running peer may have another working directory than its caller.
     if not path.is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
-    work = Backup(
+    backup_task = Backup(
         directory,
         path,
         has_secret=request.with_secret,
         program=f"Lichen {__version__}",
         now_ms=time.time() * 1000,
     )
-    async for record in run_steps(work.run(), is_throttled=is_throttled):
+    async for record in run_steps(backup_task.run(), is_throttled=is_throttled):
         yield record
-    yield api.BackedUp(path=request.path, manifest=work.manifest)
+    yield api.BackedUp(path=request.path, manifest=backup_task.manifest)
 
 
 async def restore(backup: Path | Restore, home: Home) -> AsyncIterator[Progress | api.Restored]:
-    """Restore a plain backup into an empty data folder, or carry out a planned restore."""
+    """Restore a backup into an empty data folder, and yield the result last. Raises ApiError.
+
+    ``backup`` is the path of an unencrypted backup, or a ``Restore`` that the caller has prepared,
+    such as that of an encrypted one.
+    """
     with store_errors():
         work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
+        # Also restore what features have added, such as a host's members, unless the caller has set
+        # that up.
         work.restore_members = work.restore_members or restore_parts
         async for record in run_steps(work.run()):
             yield record
@@ -206,17 +230,21 @@ def restore_result(work: Restore, home: Home) -> api.Restored:
 
 
 def formats_of(directory: Path, settings: Settings) -> dict[str, FeedFormat]:
-    """Return the feed formats of the network that a directory belongs to."""
-    bound = None
+    """Return the feed formats with which to verify a folder's messages, by name.
+
+    Another network than the main one may sign with an HMAC key. That comes from the settings, or
+    else from the *binding*, the network's keys as the log has recorded them.
+    """
+    binding = None
     with suppress(StoreError):  # the log to be checked may be damaged
-        bound = read_binding(directory)
-    hmac_key = settings.hmac_key or (bound.hmac_key if bound is not None else None)
+        binding = read_binding(directory)
+    hmac_key = settings.hmac_key or (binding.hmac_key if binding is not None else None)
     return {"classic": ClassicFormat(hmac_key)}
 
 
-def _depth(word: str) -> Depth:
+def _parse_depth(name: str) -> Depth:
     for depth in Depth:
-        if word == depth.name.lower():
+        if name == depth.name.lower():
             return depth
     raise ApiError("usage", N_("A check must be quick, chain or full."))
 
@@ -235,7 +263,7 @@ def _check_report(report: Report) -> api.CheckReport:
 
 
 def _damage_row(damage: Damage) -> api.DamageRow:
-    # A damaged page may hold values of any type, which would make the whole report unreadable.
+    # A damaged database may hold values of any type, which would make the whole report unreadable.
     feed = damage.feed if isinstance(damage.feed, str) else None
     sequence = damage.sequence if isinstance(damage.sequence, int) else None
     return api.DamageRow(
@@ -261,6 +289,7 @@ async def disk_usage(service: Service, request: api.GetDiskUsage) -> api.DiskUsa
     """Return the disk usage and the largest feeds. Raises ApiError."""
     if request.limit < 1:
         raise ApiError("usage", N_("The number of feeds must be a whole number above 0."))
+    # The name "" gives the ``Peer`` that belongs to no app.
     storage = service.peer_for("").storage
     feeds = await storage.largest(request.limit)
     return api.DiskUsage(

@@ -1,4 +1,8 @@
-"""Import and export of messages, and taking over the folder of a JavaScript peer."""
+"""Import and export of messages, and taking over the folder of a JavaScript peer (``~/.ssb``).
+
+This is only the feature's declaration. ``lichen --help`` imports it, so it names its methods and
+the modules of its commands instead of importing them.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

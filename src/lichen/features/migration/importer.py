@@ -1,7 +1,16 @@
-"""Imports the folder of a JavaScript peer: settings, addresses, messages, blobs.
+"""Imports a JavaScript peer's folder, such as ``~/.ssb``: settings, addresses, messages, blobs.
+
+``service.py`` runs a ``FolderImport`` for ``lichen import``, and before a start beside such a
+folder. The command has already imported the secret, which is needed before a peer can open.
+Settings and addresses are taken only from a folder with the owner's key. From any other, only
+messages and blobs (files) are.
+
+A folder with the owner's key is recorded as a ``Predecessor``, with how far its logs were read.
+Before each own message, the peer checks that those logs have no newer ones, since two different
+messages at one position would split (fork) the feed for good.
 
 The folder is only read. Every step is idempotent, so the next import finishes an interrupted one.
-The caller imports the secret, which is needed before a peer can open.
+See ``docs/reference/ssb-server.md``.
 """
 
 import asyncio
@@ -39,75 +48,93 @@ from lichen.words import N_
 BLOBS_AT_ONCE = 64
 """Blobs between two progress reports: at most a second at the usual limit of 5 MB."""
 
-
 ADDRESS_FILES = ("conn.json", "gossip.json")
+"""The address books of ssb-conn and of ssb-gossip. For an address in both, the first counts."""
 ADDRESSES_MAX = 200
 """Only the best are imported: an old address book has thousands, most of them dead."""
 FAILURES_MAX = 10
-"""The imported failure count is capped at this."""
-_TEMPORARY = ("local", "lan", "bt", "room-endpoint", "room-attendant")
+"""The most failed dials that are imported for an address."""
+_TEMPORARY_KINDS = ("local", "lan", "bt", "room-endpoint", "room-attendant")
+"""The sources and types of addresses that do not last: on a Wi-Fi, by Bluetooth, or in a room."""
+_ANNOUNCED_SOURCES = ("pub", "stored")
+"""The sources of addresses that the old peer may have had from anybody's ``pub`` message."""
 
 
 class FolderImport:
     """One import of a folder or a single log."""
 
     def __init__(self, service: Service, request: api.ImportFile) -> None:
-        self._service, self._path = service, Path(request.path)
-        self._is_repeated = not request.only_new
+        self._service = service
+        self._path = Path(request.path)
+        self._reads_all = not request.only_new
         folder = str(self._path.resolve())
-        self._before = service.predecessors.known.get(folder) or Predecessor(folder)
-        self._logs = LogImport(service.predecessors, self._before, request.verify == "all")
+        self._predecessor = service.predecessors.known.get(folder) or Predecessor(folder)
+        self._logs = LogImport(
+            service.predecessors, self._predecessor, verifies_all=request.verify == "all"
+        )
         self.counts = self._logs.counts
 
     async def run(self) -> AsyncGenerator[None]:
         """Import, yielding whenever the counts change. Raises ApiError or ``StoreError``."""
+        # The check before an own message takes this lock too, so publishing waits for the import.
         async with self._service.lock(SETTING):
+            # This refuses if a JavaScript server runs there, and keeps one from starting meanwhile.
             with without_server(self._path):
                 is_folder = self._path.is_dir()
-                steps = self._folder() if is_folder else self._logs.read([self._path])
+                steps = self._import_folder() if is_folder else self._logs.read([self._path])
                 try:
                     async for _ in steps:
                         yield
                 finally:
+                    # Save the position even after an interruption, so that the next import resumes
+                    # there.
                     with suppress(StoreClosed):
                         await self._logs.save()
-        if self._before.differs_from and self.counts.read:
-            self._note(
+        if self._predecessor.differs_from and self.counts.read:
+            self._add_warning(
                 N_(
                     "From message {sequence} on, your feed in {path} differs from the one here. "
                     "Those messages were left out. Peers that have them will refuse your new ones.",
-                    sequence=self._before.differs_from,
+                    sequence=self._predecessor.differs_from,
                     path=self._path,
                 )
             )
-        if self._is_repeated and (words := self._service.predecessors.fork_warning()):
-            self._note(words)
+        # ``only_new`` comes from ``lichen start``, which prints these warnings itself.
+        if self._reads_all and (fork_warning := self._service.predecessors.fork_warning()):
+            self._add_warning(fork_warning)
             if self._service.shell.is_guarded:
-                self._note(WAITING)
+                self._add_warning(WAITING)
 
-    async def _folder(self) -> AsyncIterator[None]:
+    async def _import_folder(self) -> AsyncIterator[None]:
         service = self._service
-        before = self._before
+        predecessor = self._predecessor
         config = read_config(self._path)
+        # Refuse a folder of another network.
         config.refuse_other(service.home.directory)
-        if before.is_complete and self._is_repeated:
-            before.read_to = {}
-        elif before.is_complete and before.is_read(service.context):
+        # After a complete import, asking again reads the logs from their beginning, to add what is
+        # missing. An interrupted import resumes instead.
+        if predecessor.is_complete and self._reads_all:
+            predecessor.read_to = {}
+        elif predecessor.is_complete and predecessor.is_read(service.context):
             return
-        before.is_complete = False
-        service.store.chainer.start()  # early, so that it is ready for the log
+        predecessor.is_complete = False
+        # Start the process that parses messages early, so that it is ready for the log.
+        service.store.chainer.start()
         is_own = owner_of(self._path) == service.keyring.id
         if is_own:
+            # Record the folder before reading it, so that it is checked before publishing even
+            # after a crash. ``record_import`` lets other data folders warn that this one has the
+            # key.
             await asyncio.to_thread(record_import, service.home.directory)
-            service.predecessors.known[before.folder] = before
+            service.predecessors.known[predecessor.folder] = predecessor
             await service.predecessors.save(is_durable=True)
             await self._import_settings(config)
-            self.counts.addresses = import_addresses(service, self._path, self._note)
+            self.counts.addresses = import_addresses(service, self._path, self._add_warning)
         async for _ in self._logs.read_folder():
             yield
         async for _ in self._import_blobs():
             yield
-        before.is_complete = True
+        predecessor.is_complete = True
         if is_own:
             await service.predecessors.save(is_durable=True)
 
@@ -124,36 +151,45 @@ class FolderImport:
         if config.uses_only_tor and not PROXY.is_saved(local):
             await proxy.set_proxy(service.context, "tor")
         if names := ", ".join(config.unused):
-            self._note(N_("Lichen does not use these settings: {names}", names=names))
+            self._add_warning(N_("Lichen does not use these settings: {names}", names=names))
 
     async def _import_blobs(self) -> AsyncIterator[None]:
+        """Link or copy the blobs that are not stored yet, yielding after each batch."""
         service = self._service
         counts = self.counts
         blobs = self._service.store.blobs
         with reading_disk():
-            found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
-        new = [each for each in found if blobs.size(each[0]) is None]
-        needed = blobs.total_bytes + sum(size for _, _, size in new)
-        is_chosen = BLOB_QUOTA.is_saved(service.store.local)
-        if needed > BLOB_QUOTA.default and not is_chosen:  # or they would be evicted
-            service.store.local.set_setting(BLOB_QUOTA.name, needed + BLOB_QUOTA.default)
-        counts.step, counts.blobs = "blobs", len(found) - len(new)
-        for start in range(0, len(new), BLOBS_AT_ONCE):
-            some = new[start : start + BLOBS_AT_ONCE]
-            taken = await asyncio.to_thread(sum, (blobs.adopt(*each[:2]) for each in some))
-            counts.blobs += taken
-            counts.damaged_blobs += len(some) - taken
-            counts.percent = 100 * (start + len(some)) // len(new)
+            old_blobs = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
+        new_blobs = [
+            (blob, path, size) for blob, path, size in old_blobs if blobs.size(blob) is None
+        ]
+        needed_bytes = blobs.total_bytes + sum(size for _, _, size in new_blobs)
+        has_chosen_quota = BLOB_QUOTA.is_saved(service.store.local)
+        # Blobs beyond the quota would be evicted. So make room for them, plus the usual quota.
+        if needed_bytes > BLOB_QUOTA.default and not has_chosen_quota:
+            service.store.local.set_setting(BLOB_QUOTA.name, needed_bytes + BLOB_QUOTA.default)
+        counts.step = "blobs"
+        counts.blobs = len(old_blobs) - len(new_blobs)
+        for start in range(0, len(new_blobs), BLOBS_AT_ONCE):
+            batch = new_blobs[start : start + BLOBS_AT_ONCE]
+            # The generator runs in the thread. ``adopt`` is False for a damaged or unreadable file.
+            adoptions = (blobs.adopt(blob, path) for blob, path, _ in batch)
+            adopted_count = await asyncio.to_thread(sum, adoptions)
+            counts.blobs += adopted_count
+            counts.damaged_blobs += len(batch) - adopted_count
+            counts.percent = 100 * (start + len(batch)) // len(new_blobs)
             yield
-        if new:
+        if new_blobs:
             await asyncio.to_thread(blobs.flush_names)
         counts.percent = 100
 
-    def _note(self, words: str) -> None:
+    def _add_warning(self, words: str) -> None:
         self.counts.notes.append(ImportNote(str(words), phrase_json(words)))
 
 
 class _AddressEntry(msgspec.Struct):
+    """An entry of an old address book. Most fields take any JSON, and are checked when used."""
+
     address: object = None
     host: object = None
     port: object = None
@@ -163,8 +199,11 @@ class _AddressEntry(msgspec.Struct):
     name: object = None
     autoconnect: object = None
     defunct: object = None
+    """The old peer has given the address up."""
     failure: int | None = None
+    """The number of failed dials."""
     duration: dict[str, object] | float | None = None
+    """How long connections lasted: statistics with a ``mean``, or a number."""
 
     @property
     def was_reached(self) -> bool:
@@ -179,53 +218,68 @@ class _AddressEntry(msgspec.Struct):
 def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]) -> int:
     """Save the addresses and rooms of ssb-conn and ssb-gossip; return how many are new.
 
-    They are dialled from the next start. Both files also list every address from a ``pub`` message.
-    Such an address in a private network is imported only if the old server had connected to it.
+    They are dialled from the next start. Both files also list every address from a ``pub`` message,
+    which anybody can write. Such an address in a private network is imported only if the old server
+    had connected to it.
     """
     local = service.store.local
     public = PublicRoute(service.route, Settings())
-    found: dict[NetAddress, _AddressEntry] = {}
+    entries: dict[NetAddress, _AddressEntry] = {}
     for name in ADDRESS_FILES:
         try:
-            found = dict(_read_entries(folder / name)) | found
+            entries = dict(_read_entries(folder / name)) | entries
         except FileNotFoundError:
             continue
         except (OSError, ValueError, RecursionError) as error:
             warn(N_("{path} cannot be read: {words}.", path=folder / name, words=error))
-    usable = [
+    usable = []
+    for target, entry in entries.items():
+        if entry.defunct or entry.source in _TEMPORARY_KINDS or entry.type in _TEMPORARY_KINDS:
+            continue
+        # An address with a seed is an invite code.
+        if target.seed or target.key == service.keyring.id:
+            continue
+        if entry.source not in _ANNOUNCED_SOURCES or entry.was_reached or public.reaches(target):
+            usable.append((target, entry))
+    # The best come first: those that were reached, and then those with the fewest failures.
+    usable.sort(key=lambda pair: (not pair[1].was_reached, pair[1].failure or 0))
+    saved_addresses = {saved.address for saved in local.addresses()}
+    new_entries = [
         (target, entry)
-        for target, entry in found.items()
-        if not (entry.defunct or entry.source in _TEMPORARY or entry.type in _TEMPORARY)
-        and not (target.seed or target.key == service.keyring.id)
-        and (entry.source not in ("pub", "stored") or entry.was_reached or public.reaches(target))
+        for target, entry in usable[:ADDRESSES_MAX]
+        if encode_address(target) not in saved_addresses
     ]
-    usable.sort(key=lambda each: (not each[1].was_reached, each[1].failure or 0))
-    known = {saved.address for saved in local.addresses()}
-    new = [each for each in usable[:ADDRESSES_MAX] if encode_address(each[0]) not in known]
     joined = service.rooms.joined
-    for target, entry in new:
+    for target, entry in new_entries:
         address = encode_address(target)
         failures = min(max(entry.failure or 0, 0), FAILURES_MAX)
         is_dialled = entry.autoconnect is not False
-        source = FROM_IMPORT if entry.source in ("pub", "stored") else FROM_ADDRESS
+        # ``FROM_ADDRESS`` counts as the owner's choice, whose peer may learn what the owner wants.
+        source = FROM_IMPORT if entry.source in _ANNOUNCED_SOURCES else FROM_ADDRESS
         local.save_address(SavedAddress(address, target.key, is_dialled, failures, source))
         if entry.type == "room" and is_dialled:
             name = clean_line(str(entry.name or ""), rooms.NAME_CHARACTERS_MAX)
             joined.setdefault(target.key, rooms.JoinedRoom(target.key, address, name))
             local.set_setting(rooms.SETTING, to_json([*joined.values()]))
-    return len(new)
+    return len(new_entries)
 
 
 def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _AddressEntry]]:
+    """Yield each valid entry of an address book, with its parsed address."""
     data = path.read_bytes()
     text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
     # A file that overwrote a longer one has the remains of that at its end.
     entries, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")
+    # ``conn.json`` is an object with the addresses as keys, and ``gossip.json`` a list.
     if isinstance(entries, dict):
         entries = [
-            each | {"address": key} for key, each in entries.items() if isinstance(each, dict)
+            members | {"address": address}
+            for address, members in entries.items()
+            if isinstance(members, dict)
         ]
-    for members in entries if isinstance(entries, list) else ():
+    if not isinstance(entries, list):
+        return
+    for members in entries:
         with suppress(ValueError, msgspec.ValidationError):  # a transport that Lichen lacks
             entry = msgspec.convert(members, _AddressEntry)
             yield entry.target(), entry

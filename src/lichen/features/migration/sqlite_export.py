@@ -1,8 +1,16 @@
 """Exports public messages as a SQLite database for other programs, such as Datasette.
 
-It is built only from signed messages, so it contains nothing decrypted or local. Encrypted messages
-are omitted, and so are unencrypted ones that name recipients. Messages have their current content;
-edits are listed without their texts.
+``lichen export --sqlite`` passes the whole log. The database is built only from those signed
+messages, so it contains nothing decrypted or local. Encrypted messages are omitted, and so are
+unencrypted ones that name recipients.
+
+There are three steps. The table ``messages`` is filled, in the log's order. Then *revisions* are
+applied: later messages in which an author edits or deletes one of their own. Last, the other tables
+are derived. So messages have their current content, and edits are listed without their texts, since
+a text that was replaced or deleted must not remain in the file.
+
+In ``messages``, ``time`` is what the author claims, ``is_checked`` says that the signature is
+verified, and ``change`` is "edited", "deleted" or NULL.
 """
 
 from collections.abc import AsyncIterator
@@ -33,13 +41,14 @@ CREATE TABLE votes(
     message TEXT REFERENCES messages(key), author TEXT REFERENCES people(id),
     value INTEGER, expression TEXT, PRIMARY KEY (message, author));
 """
-_ADD = """
+_ADD_MESSAGE = """
 REPLACE INTO messages VALUES (
     ?1, ?2, ?3, strftime('%Y-%m-%dT%H:%M:%SZ', ?4 / 1000, 'unixepoch'), ?5 ->> 'type', ?5, ?6,
     NULL)
 """
-# The messages of a feed are in order, so its latest message wins.
-_DERIVE = """
+# The messages of a feed are in order, so with ``ORDER BY rowid`` its latest message wins.
+# In ``contacts``, ``flagged`` counts as a block, and a block ends a follow.
+_DERIVE_TABLES = """
 CREATE INDEX messages_by_author ON messages(author, sequence);
 CREATE INDEX messages_by_type ON messages(type);
 INSERT INTO people(id) SELECT DISTINCT author FROM messages;
@@ -57,7 +66,8 @@ REPLACE INTO votes SELECT content ->> '$.vote.link', author, content ->> '$.vote
     content ->> '$.vote.expression'
     FROM messages WHERE type = 'vote' AND json_type(content, '$.vote.link') = 'text' ORDER BY rowid;
 """
-_DESCRIBE = """
+# Only what people say about themselves counts. A value that is no text clears the field.
+_SET_PROFILE_FIELD = """
 INSERT INTO people(id, {field})
 SELECT author, iif(json_type(content, '$.{field}') = 'text', content ->> '{field}', NULL)
     FROM messages WHERE type = 'about' AND content ->> 'about' = author
@@ -73,6 +83,8 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
     """
     try:
         with closing(open_file(path)) as db:
+            # The caller flushes the file, and discards it after an error, so SQLite needs no
+            # precautions.
             db.pragma("journal_mode", "off")
             db.pragma("synchronous", "off")
             db.pragma("secure_delete", "on")  # or free pages would keep deleted texts
@@ -80,12 +92,12 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
             count = 0
             async for message in messages:
                 if row := _public_row(message):
-                    db.execute(_ADD, row)
+                    db.execute(_ADD_MESSAGE, row)
                     count += 1
             _apply_revisions(db)
-            db.execute(_DERIVE)
+            db.execute(_DERIVE_TABLES)
             for field in ("name", "description"):
-                db.execute(_DESCRIBE.format(field=field))
+                db.execute(_SET_PROFILE_FIELD.format(field=field))
             db.execute("COMMIT")
             return count
     except apsw.Error as error:
@@ -93,34 +105,41 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
 
 
 def _apply_revisions(db: apsw.Connection) -> None:
+    """Apply edits and deletions to their originals, and remove the texts of the edits."""
     revisions = "SELECT rowid FROM messages WHERE type IN (?, ?, ?, ?) ORDER BY rowid"
-    for place in db.execute(revisions, (*EDITS, *DELETIONS)).fetchall():
-        author, text = db.execute("SELECT author, content FROM messages WHERE rowid = ?", place).get
+    for (rowid,) in db.execute(revisions, (*EDITS, *DELETIONS)).fetchall():
+        author, text = db.execute(
+            "SELECT author, content FROM messages WHERE rowid = ?", (rowid,)
+        ).get
         revision = decode_value(text.encode())
-        key = original_of(revision)
+        original_key = original_of(revision)
         kind = str(revision["type"])
-        found = db.execute(
+        # Only its author can revise a message, and a deletion is final.
+        original = db.execute(
             "SELECT type, content FROM messages"
             " WHERE key = ? AND author = ? AND change IS NOT 'deleted'",
-            (key, author),
+            (original_key, author),
         ).fetchone()
-        if found and found[0] in REVISES[kind]:
-            content = encode_compact(revise(decode_value(found[1].encode()), revision))
+        # ``REVISES`` has the types of message to which each type of revision applies.
+        if original and original[0] in REVISES[kind]:
+            content = encode_compact(revise(decode_value(original[1].encode()), revision))
             db.execute(
                 "UPDATE messages SET content = ?, change = ? WHERE key = ?",
-                (content, "edited" if kind in EDITS else "deleted", key),
+                (content, "edited" if kind in EDITS else "deleted", original_key),
             )
-        if key and kind in EDITS:
-            content = encode_compact({"type": kind, ORIGINAL_IN[kind]: key})
-            db.execute("UPDATE messages SET content = ? WHERE rowid = ?", (content, *place))
+        if original_key and kind in EDITS:
+            content = encode_compact({"type": kind, ORIGINAL_IN[kind]: original_key})
+            db.execute("UPDATE messages SET content = ? WHERE rowid = ?", (content, rowid))
 
 
 def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
+    """Return the parameters of ``_ADD_MESSAGE`` for a message, or () if it is not public."""
     assert isinstance(message, dict), "the log is asked for keys and values"
     value = message["value"]
     assert isinstance(value, dict), "only valid messages are in the log"
     content = value["content"]
     claimed_ms = value.get("timestamp")
+    # Encrypted content is a string, and ``recps`` lists recipients.
     if not isinstance(content, dict) or content.get("recps"):
         return ()
     text = encode_compact(content)
@@ -132,5 +151,6 @@ def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
         str(value["sequence"]),
         float(claimed_ms) if isinstance(claimed_ms, int | float) else None,
         text,
+        # The log adds ``audited: false`` while the signature is not verified.
         message.get("audited") is not False,
     )

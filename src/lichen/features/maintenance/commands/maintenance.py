@@ -1,4 +1,14 @@
-"""``fsck``, ``rebuild`` and ``backup``: maintenance of the data folder."""
+"""``fsck``, ``rebuild`` and ``backup``: maintenance of the data folder.
+
+The *log* has all stored messages. *Views* are tables that are built from it, so they can be rebuilt
+and need no backup. *Blobs* are stored files, which the output calls pictures. ``fsck`` and
+``backup`` must work on damaged data, so they use the clients of ``maintenance/client.py``, which do
+not open the folder as a store.
+
+Each task is a stream of progress records that ends with its result. With ``--json``, every record
+is printed as a line, so the commands print no result of their own. Restores, automatic backups and
+a host's move show their progress with ``watch_progress`` too.
+"""
 
 import time
 from collections.abc import AsyncIterator
@@ -28,9 +38,9 @@ if TYPE_CHECKING:
 RATE_S_MIN = 1.0
 """A rate is shown once it has been measured for this long."""
 SHOWN_MAX = 20
-"""The most problems listed as text. ``--json`` lists all."""
+"""The most problems, and the most shortened feeds, that are listed as text."""
 
-_STAGES = {
+_STAGE_LABELS = {
     "structure": _("files"),
     "messages": _("messages"),
     "forks": _("forks"),
@@ -46,7 +56,8 @@ _STAGES = {
     "journal": _("entries of the journal"),
     "decrypt": _("KiB decrypted"),
 }
-_PLACES = {
+"""What each ``Progress.stage`` counts, also in restores. Others are shown by their name."""
+_PLACE_LABELS = {
     "log": _("log.db"),
     "local": _("local.db"),
     "views": _("views.db"),
@@ -55,6 +66,7 @@ _PLACES = {
     "fork": _("fork"),
     "blob": _("picture"),
 }
+"""The label for each ``DamageRow.place``."""
 
 
 @asynccontextmanager
@@ -72,6 +84,7 @@ async def _maintenance_client(
         open_maintenance(
             session.home, session.settings, repairs=repairs, backs_up=backs_up
         ) as client,
+        # This warns if the running peer is outdated, and needs a restart.
         session.checking(client.peer if isinstance(client, RepairClient) else client),
     ):
         yield client
@@ -93,10 +106,11 @@ async def show_progress[Last: Struct](
 
     ``lichen.importIdentity`` has none without a backup, and never in an older peer.
     """
-    out.is_progress_due()  # a short task shows none
+    # The first call is always due. Using it up here means that a short task shows no progress.
+    out.is_progress_due()
     result = None
     stage = ""
-    started_at = 0.0
+    stage_started_at = 0.0
     async for record in records:
         if out.is_json:
             out.line_of_json(record)
@@ -105,9 +119,11 @@ async def show_progress[Last: Struct](
             now = time.monotonic()
             if record.stage != stage:
                 stage = record.stage
-                started_at = now
+                stage_started_at = now
             if stage and not out.is_json and out.is_progress_due():
-                out.progress(format_progress(stage, record.count, record.total, now - started_at))
+                out.progress(
+                    format_progress(stage, record.count, record.total, now - stage_started_at)
+                )
         elif isinstance(record, api.SteppingAside):
             out.info(_("Damage found. The peer pauses while it is repaired."))
         else:
@@ -119,7 +135,7 @@ async def show_progress[Last: Struct](
 def format_progress(stage: str, done: int, total: int, elapsed_s: float) -> str:
     """Return the progress of a stage as text: count, rate and time left."""
     progress = _("{what}: {done} of {total}").format(
-        what=_STAGES.get(stage, stage), done=WORDS.number(done), total=WORDS.number(total)
+        what=_STAGE_LABELS.get(stage, stage), done=WORDS.number(done), total=WORDS.number(total)
     )
     if elapsed_s < RATE_S_MIN or done == 0:
         return progress
@@ -179,6 +195,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
         _show_report(out, report)
         if healed is not None:
             _show_healed(out, healed)
+        # It is ``UNSET`` if no peer had to pause.
         if checked.is_peer_back is True:
             out.info(_("The peer is running again."))
         elif checked.is_peer_back is False:
@@ -188,16 +205,18 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     if healed is None:
         out.info(_("To repair it: lichen fsck --heal"))
         return Exit.DAMAGED
+    # Messages that were set aside, or could not be read, are missing until peers send them again.
     return Exit.PARTLY_DONE if healed.aside or healed.unread else Exit.DONE
 
 
 def _show_report(out: Output, report: api.CheckReport) -> None:
     for damage in report.damages[:SHOWN_MAX]:
-        out.text(_damage_words(damage))
-    hidden = len(report.damages) - SHOWN_MAX + report.omitted
-    if hidden > 0:
-        out.text(_("and {count} more problems").format(count=WORDS.number(hidden)))
-    words = _(
+        out.text(_describe_damage(damage))
+    # The report itself lists only so many, and counts the rest in ``omitted``.
+    unlisted_count = len(report.damages) - SHOWN_MAX + report.omitted
+    if unlisted_count > 0:
+        out.text(_("and {count} more problems").format(count=WORDS.number(unlisted_count)))
+    summary = _(
         "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
         "pictures {blobs}"
     ).format(
@@ -207,37 +226,38 @@ def _show_report(out: Output, report: api.CheckReport) -> None:
         forks=WORDS.number(report.forks),
         blobs=WORDS.number(report.blobs),
     )
-    out.text(words)
+    out.text(summary)
     if not report.damages:
         out.info(_("No damage found."))
 
 
-def _damage_words(damage: api.DamageRow) -> str:
-    words = WORDS.translate(parse_phrase(damage.phrase) or damage.words)
-    place = _PLACES.get(damage.place, "")
+def _describe_damage(damage: api.DamageRow) -> str:
+    problem = WORDS.translate(parse_phrase(damage.phrase) or damage.words)
+    place = _PLACE_LABELS.get(damage.place, "")
     if damage.feed and damage.sequence:
         return _("{place} {feed}, from message {sequence} on: {words}").format(
-            place=place, feed=damage.feed, sequence=damage.sequence, words=words
+            place=place, feed=damage.feed, sequence=damage.sequence, words=problem
         )
     subject = damage.feed or damage.blob or ""
-    return f"{place} {subject}".strip() + f": {words}"
+    return f"{place} {subject}".strip() + f": {problem}"
 
 
 def _show_healed(out: Output, healed: RepairResult) -> None:
     for cut in healed.cuts[:SHOWN_MAX]:
-        words = _("{feed} now ends before message {sequence}; peers send the rest again.")
-        out.text(words.format(feed=cut.feed, sequence=cut.sequence))
+        template = _("{feed} now ends before message {sequence}; peers send the rest again.")
+        out.text(template.format(feed=cut.feed, sequence=cut.sequence))
     if healed.is_log_new:
-        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.").format(
+        counts = _("{kept} messages kept, {aside} set aside, {unread} could not be read.").format(
             kept=WORDS.number(healed.messages),
             aside=WORDS.number(healed.aside),
             unread=WORDS.number(healed.unread),
         )
-        out.text(words)
+        out.text(counts)
     if healed.are_views_dropped:
         out.info(_("The peer rebuilds the views."))
     if healed.kept:
         out.warning(_("Removed data is kept in {path}").format(path=healed.kept))
+    # Own messages may be missing, so publishing waits until peers were asked for them.
     if healed.is_guarded:
         out.warning(GUARD_WAITS)
 
@@ -254,19 +274,20 @@ async def rebuild_command(session: Session, views: tuple[str, ...]) -> None:
     Rebuilds all of them if none is named. Nothing is lost, and a running peer keeps running.
     """
     async with session.client() as client:
-        began = time.monotonic()
+        started_at = time.monotonic()
         async for record in api.Rebuild(views).stream(client):
             if session.out.is_json:
                 session.out.line_of_json(record)
                 session.out.flush()
             elif not record.done and session.out.is_progress_due():
-                done, total = _slowest(record)
-                elapsed_s = time.monotonic() - began
+                done, total = _slowest_view_counts(record)
+                elapsed_s = time.monotonic() - started_at
                 session.out.progress(format_progress("messages", done, total, elapsed_s))
     session.out.info(_("The views are up to date."))
 
 
-def _slowest(progress: api.RebuildProgress) -> tuple[int, int]:
+def _slowest_view_counts(progress: api.RebuildProgress) -> tuple[int, int]:
+    """Return the processed and the total messages of the view that is furthest behind."""
     return min(((view.folded, view.total) for view in progress.views), default=(0, 0))
 
 
@@ -295,15 +316,16 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
         manifest = (await watch_progress(out, request.stream(client))).manifest
     if out.is_json:
         return
-    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}").format(
+    summary = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}").format(
         path=dest,
         messages=WORDS.number(manifest.messages),
         feeds=WORDS.number(manifest.feeds),
         blobs=WORDS.number(manifest.blobs),
     )
+    # A room only relays connections, and has no messages to count.
     if ROOM_FILE in manifest.files:
-        words = _("The room is backed up in {path}").format(path=dest)
-    out.text(words)
+        summary = _("The room is backed up in {path}").format(path=dest)
+    out.text(summary)
     if (config := config_path(session.home.directory)).exists():
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if session.home.is_host:
@@ -313,5 +335,5 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     if with_secret:
         out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
     else:
-        words = _("Your secret key is not in it. Keep a copy elsewhere: {path}")
-        out.info(words.format(path=session.home.secret))
+        template = _("Your secret key is not in it. Keep a copy elsewhere: {path}")
+        out.info(template.format(path=session.home.secret))

@@ -1,4 +1,8 @@
-"""``storage`` and ``compact``: disk use per feed, the limit per feed, and compaction."""
+"""``storage`` and ``compact``: disk use per feed, the limit per feed, and compaction.
+
+Removing a feed leaves unused space inside the databases. ``storage`` reports that space, and
+``compact`` gives it back to the disk.
+"""
 
 import click
 
@@ -13,12 +17,12 @@ from lichen.words.sizes import parse_size
 
 
 def _parse_size(text: str) -> int:
-    """Parse ``500`` (megabytes), ``1,5 GB``, ``2GiB`` or ``off``."""
+    """Return the bytes for ``500`` (megabytes), ``1,5 GB`` or ``2GiB``; 0 for ``off``."""
     if text.strip().lower() in {"off", "none"}:
         return 0
     if (size := parse_size(text)) is None:
-        words = _("{value} is not a size. Examples: {examples}")
-        raise click.BadParameter(words.format(value=text, examples="500MB, 1.5GB, off"))
+        template = _("{value} is not a size. Examples: {examples}")
+        raise click.BadParameter(template.format(value=text, examples="500MB, 1.5GB, off"))
     return size
 
 
@@ -56,7 +60,7 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
         return
     if usage.feeds:
         header = (_("Size"), _("Messages"), _("Feed"))
-        out.table(header, [_cells(feed, names) for feed in usage.feeds])
+        out.table(header, [_feed_row(feed, names) for feed in usage.feeds])
     out.text(_("Log and indexes take {size}.").format(size=WORDS.size(usage.size)))
     if usage.feed_limit:
         out.text(_("The limit per feed is {size}.").format(size=WORDS.size(usage.feed_limit)))
@@ -70,9 +74,9 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
         out.info(_("To remove a feed: lichen block ID --remove"))
 
 
-def _cells(feed: FeedSize, names: Names) -> tuple[str, str, str]:
+def _feed_row(feed: FeedSize, names: Names) -> tuple[str, str, str]:
     states = ((feed.is_limited, _("at the limit")), (feed.is_blocked, _("blocked")))
-    notes = [f"({words})" for applies, words in states if applies]
+    notes = [f"({label})" for applies, label in states if applies]
     name = " ".join([names.name(feed.id), *notes])
     return WORDS.size(feed.size), WORDS.number(feed.messages), name
 
@@ -86,6 +90,7 @@ async def compact_command(session: Session) -> None:
     """
     from lichen.node.runtime.home import refuse_room  # noqa: PLC0415 (slow, and not for --help)
 
+    # A room only relays connections, and stores no messages.
     refuse_room(session.home)
     session.out.progress(_("Compacting…"))
     report_space(session.out, await session.ask(api.Compact()))

@@ -1,4 +1,9 @@
-"""``export``: the log as a JSON file, or its public part as a database."""
+"""``export``: the log as a JSON file, or its public part as a database.
+
+The *log* has all stored messages, in order of receipt. The JSON export has them as they were
+signed, so private ones stay encrypted, and ``lichen import`` can verify them. The database
+(``sqlite_export.py``) is for queries, and cannot be imported.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -38,6 +43,7 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
     Without FILE, they are written to standard output. If the name ends in .gz, the file is
     compressed. The file appears when it is complete. lichen import and other programs can read it.
     """
+    # SQLite writes to a file by its name, so the output can be neither piped nor compressed.
     if sqlite and (file is None or file == Path("-") or file.suffix == ".gz"):
         raise usage_error(
             _("--sqlite needs the name of a file that does not end in .gz."),
@@ -45,14 +51,15 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
         )
     if file is None:
         async with session.client() as client:
-            async for item in _messages(client):
-                session.out.document(encode_compact(item) + "\n")
+            async for message in _exported_messages(client):
+                session.out.document(encode_compact(message) + "\n")
         return
     if not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     with atomic_file(file, is_packed=file.suffix == ".gz") as opened:
         async with session.client() as client:
-            count = await (_write_database if sqlite else _write_lines)(client, opened)
+            write = _write_database if sqlite else _write_lines
+            count = await write(client, opened)
     session.out.value(
         {"file": str(file), "written": count},
         ngettext(
@@ -62,25 +69,32 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
 
 
 async def _write_lines(client: "Client", file: BinaryIO) -> int:
+    """Write each message as a line of JSON, and return how many there were."""
     count = 0
-    async for item in _messages(client):
-        file.write((encode_compact(item) + "\n").encode("utf-8", "replace"))
+    async for message in _exported_messages(client):
+        file.write((encode_compact(message) + "\n").encode("utf-8", "replace"))
         count += 1
+        # Give the event loop a turn, in case reading the log never has to wait.
         if count % 1000 == 0:
             await asyncio.sleep(0)
     return count
 
 
 async def _write_database(client: "Client", file: BinaryIO) -> int:
+    """Fill the empty temporary ``file`` with the database; return its number of messages."""
     from lichen.features.migration.sqlite_export import write_database  # noqa: PLC0415 (not for --help)
 
+    # Not ``_exported_messages``: the database has a column for ``audited``.
     messages = client.source("createLogStream", {"keys": True, "values": True})
     return await write_database(Path(file.name), messages)
 
 
-async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
-    """Yield the whole log, without the local audit state."""
-    async for item in client.source("createLogStream", {"keys": True, "values": True}):
-        if isinstance(item, dict):
-            item.pop("audited", None)
-        yield item
+async def _exported_messages(client: "Client") -> AsyncIterator[JsonValue]:
+    """Yield the whole log, without the member ``audited``.
+
+    That only says that this peer has not verified a message's signature yet.
+    """
+    async for message in client.source("createLogStream", {"keys": True, "values": True}):
+        if isinstance(message, dict):
+            message.pop("audited", None)
+        yield message

@@ -1,4 +1,14 @@
-"""``import``: messages from files, or the whole folder of a JavaScript peer."""
+"""``import``: messages from files, or the whole folder of a JavaScript peer, such as ``~/.ssb``.
+
+The peer reads each path itself (``migration/service.py``), and streams reports with that path's
+counts so far. This module shows their progress, adds up the last report of each path, and chooses
+the exit code. For a folder, ``ssb_folder.py`` first imports the secret key and the network's keys,
+with which the data folder is then opened.
+
+A signature that a later message covers may be verified after the import, by the *audit*. Until then
+the message is *unaudited*. If the signature is invalid, the feed is *cut* before it. A *fork* is a
+feed with two different messages at one position.
+"""
 
 import contextlib
 import shutil
@@ -58,43 +68,48 @@ async def import_command(
     The folder of ssb-server or another SSB app is imported whole: secret, messages, blobs,
     addresses and settings. It is only read. After an interruption, the same command continues.
     """
-    found = [
+    paths = [
         path if path == _STDIN else Path(absolute_path(path, must_exist=not path.is_dir()))
         for path in files
     ]
+    # Read before ``prepare_import``, whose session names its folder even if the user did not.
     named_home = session.named_home
-    for folder in filter(Path.is_dir, found):
+    for folder in filter(Path.is_dir, paths):
         from lichen.features.migration.commands.ssb_folder import prepare_import  # noqa: PLC0415 (slow)
 
         session = await prepare_import(session, folder)
     total = _Total()
     async with session.client() as client:
-        meter = _Meter(session.out)
-        for number, path in enumerate(found, 1):
-            async with _spooled(path, session.home) as there:
+        meter = _ProgressMeter(session.out)
+        for number, path in enumerate(paths, 1):
+            async with _spooled(path, session.home) as readable_path:
                 request = api.ImportFile(
-                    str(there),
+                    str(readable_path),
                     no_views=no_views,
-                    wait_audit=wait_audit and number == len(found),
+                    # The audit covers the whole log, so one wait after the last path is enough.
+                    wait_audit=wait_audit and number == len(paths),
                     verify=session.settings.verify,
                 )
                 async for report in request.stream(client):
                     meter.show(report, str(path), total.read)
-            total.add(report, str(path) if len(found) > 1 else "")
+            total.add(report, str(path) if len(paths) > 1 else "")
     if not session.out.is_json:
         _show_total(session.out, total, meter.elapsed_s)
     warn_if_paused(session.out, report.paused)
-    if any(map(Path.is_dir, found)):
+    if any(map(Path.is_dir, paths)):
         start = shell.join(["lichen", "start", *named_home])
         session.out.info(_("Run: {command}").format(command=start))
     return total.exit_code
 
 
 async def import_new_data(session: Session, folder: Path) -> None:
-    """Import new data from a JavaScript peer's folder. Writes nothing to standard output."""
+    """Import what a JavaScript peer's folder has gained, before ``lichen start`` runs.
+
+    Writes nothing to standard output. The views are left to the peer that starts next.
+    """
     out = session.out
     total = _Total()
-    meter = _Meter(session.out)
+    meter = _ProgressMeter(session.out)
     request = api.ImportFile(
         str(folder), no_views=True, verify=session.settings.verify, only_new=True
     )
@@ -106,12 +121,12 @@ async def import_new_data(session: Session, folder: Path) -> None:
     total.add(report, "")
     if total.read:
         out.info(total.summary)
-    for words in (*total.rejections[:SHOWN_MAX], *total.notes):
-        warn_or_log(out, words)
+    for warning in (*total.rejections[:SHOWN_MAX], *total.notes):
+        warn_or_log(out, warning)
 
 
 def warn_or_log(out: Output, words: str) -> None:
-    """Print a warning; with ``--json``, log it instead."""
+    """Print a warning. With ``--json``, which hides warnings, log it to standard error instead."""
     if out.is_json:
         log.warning("moving", words=words)
     else:
@@ -120,7 +135,7 @@ def warn_or_log(out: Output, words: str) -> None:
 
 @contextlib.asynccontextmanager
 async def _spooled(path: Path, home: Home) -> AsyncIterator[Path]:
-    """Copy standard input to a temporary file, so that a running peer can read it."""
+    """Yield a path that a running peer can read: for ``-``, a temporary copy of standard input."""
     if path != _STDIN:
         yield path
         return
@@ -131,7 +146,7 @@ async def _spooled(path: Path, home: Home) -> AsyncIterator[Path]:
 
 
 class _Total(msgspec.Struct):
-    """The totals of an import over all its files. ``rejections`` and ``notes`` are translated."""
+    """The totals of an import over all its files. The counts are those of ``api.FolderReport``."""
 
     read: int = 0
     accepted: int = 0
@@ -145,8 +160,11 @@ class _Total(msgspec.Struct):
     damaged_blobs: int = 0
     addresses: int = 0
     unreadable: int = 0
+    """How many damaged ranges of old logs were reported."""
     rejections: list[str] = []
+    """A translated line for each listed rejection. ``refused`` also counts the unlisted ones."""
     notes: list[str] = []
+    """The translated warnings."""
 
     def add(self, report: api.ImportReport, file: str) -> None:
         """Add the last report of a file. ``file`` is its name if there are several."""
@@ -157,15 +175,17 @@ class _Total(msgspec.Struct):
         self.cut += report.cut
         self.forks += report.forks
         self.unaudited = report.unaudited  # it counts the whole log
-        place = f"{file}: " if file else ""
-        self.rejections += [place + _rejection_words(each) for each in report.rejected]
+        prefix = f"{file}: " if file else ""
+        self.rejections += [prefix + _rejection_text(rejection) for rejection in report.rejected]
         if isinstance(report, api.FolderReport):
             self.skipped += report.skipped
             self.blobs += report.blobs
             self.damaged_blobs += report.damaged_blobs
             self.addresses += report.addresses
             self.unreadable += len(report.unreadable)
-            self.notes += [_unreadable_words(each) for each in report.unreadable[:SHOWN_MAX]]
+            self.notes += [
+                _unreadable_text(byte_range) for byte_range in report.unreadable[:SHOWN_MAX]
+            ]
             self.notes += [translated(note.phrase, note.words) for note in report.notes]
 
     @property
@@ -181,29 +201,35 @@ class _Total(msgspec.Struct):
             )
         ]
         if self.skipped:
-            words = _("Messages in other formats or without their feed, left out: {skipped}")
-            lines.append(words.format(skipped=number(self.skipped)))
+            template = _("Messages in other formats or without their feed, left out: {skipped}")
+            lines.append(template.format(skipped=number(self.skipped)))
         if self.forks:
-            words = _("Feeds that turned out to be forked: {count}.")
-            lines.append(words.format(count=number(self.forks)))
+            template = _("Feeds that turned out to be forked: {count}.")
+            lines.append(template.format(count=number(self.forks)))
         if self.blobs:
             lines.append(_("Blobs: {blobs}").format(blobs=number(self.blobs)))
         if self.damaged_blobs:
-            words = _("Damaged blobs, left out: {damagedBlobs}")
-            lines.append(words.format(damagedBlobs=number(self.damaged_blobs)))
+            template = _("Damaged blobs, left out: {damagedBlobs}")
+            lines.append(template.format(damagedBlobs=number(self.damaged_blobs)))
         if self.addresses:
             lines.append(_("New addresses: {addresses}").format(addresses=number(self.addresses)))
         return "\n".join(lines)
 
     @property
     def exit_code(self) -> Exit:
-        """Return the exit code of the import."""
-        if not (self.refused or self.cut or self.forks or self.unreadable or self.damaged_blobs):
+        """Return ``DONE`` without problems, else ``PARTLY_DONE`` if any message was valid.
+
+        Otherwise the input is ``INVALID``. Skipped messages are no problem.
+        """
+        has_problems = (
+            self.refused or self.cut or self.forks or self.unreadable or self.damaged_blobs
+        )
+        if not has_problems:
             return Exit.DONE
         return Exit.PARTLY_DONE if self.accepted or self.duplicates else Exit.INVALID
 
 
-class _Meter:
+class _ProgressMeter:
     """Shows the progress of an import: a throttled line, or records with ``--json``."""
 
     def __init__(self, out: Output) -> None:
@@ -212,82 +238,86 @@ class _Meter:
 
     @property
     def elapsed_s(self) -> float:
-        """Return the seconds since the start, never 0."""
+        """Return the seconds since the start. It is never 0, since rates are divided by it."""
         return max(time.monotonic() - self._started_at, 1e-6)
 
-    def show(self, report: api.ImportReport, file: str, before: int) -> None:
-        """Show a report. ``before`` counts the messages of earlier files."""
+    def show(self, report: api.ImportReport, file: str, earlier_count: int) -> None:
+        """Show a report. ``earlier_count`` is how many messages were read from earlier files."""
         if self._out.is_json:
             self._out.line_of_json(msgspec.to_builtins(report) | {"file": file})
             self._out.flush()
         elif self._out.is_progress_due():
-            self._out.progress(self._progress_words(report, before + report.read))
+            self._out.progress(self._progress_text(report, earlier_count + report.read))
 
-    def _progress_words(self, report: api.ImportReport, read: int) -> str:
+    def _progress_text(self, report: api.ImportReport, read: int) -> str:
+        # It is counted only once the reading is over, so the import waits for the audit, or has
+        # ended.
         if report.unaudited:
-            return _unaudited_words(report.unaudited)
+            return _unaudited_text(report.unaudited)
         rate = WORDS.number(round(read / self.elapsed_s))
-        words = _("{count} messages read, {rate}/s").format(count=WORDS.number(read), rate=rate)
+        text = _("{count} messages read, {rate}/s").format(count=WORDS.number(read), rate=rate)
         if not isinstance(report, api.FolderReport):
-            return words
+            return text
         if report.step == "blobs":
-            words = _("Blobs: {blobs}").format(blobs=WORDS.number(report.blobs))
-        return f"{words} ({WORDS.number(report.percent)}%)"
+            text = _("Blobs: {blobs}").format(blobs=WORDS.number(report.blobs))
+        return f"{text} ({WORDS.number(report.percent)}%)"
 
 
 def _show_total(out: Output, total: _Total, elapsed_s: float) -> None:
-    shown = total.rejections[:SHOWN_MAX]
-    for rejection in shown:
+    listed = total.rejections[:SHOWN_MAX]
+    for rejection in listed:
         out.info(rejection)
-    hidden = total.refused - len(shown)
-    if hidden > 0:
-        out.info(_("and {count} more rejected").format(count=WORDS.number(hidden)))
+    unlisted_count = total.refused - len(listed)
+    if unlisted_count > 0:
+        out.info(_("and {count} more rejected").format(count=WORDS.number(unlisted_count)))
     out.end_progress()
     out.text(total.summary)
     rate = WORDS.number(round(total.read / elapsed_s))
     out.info(_("{rate} messages per second").format(rate=rate))
     if total.cut:
-        words = ngettext(
+        template = ngettext(
             "{count} feed was cut off before an invalid signature",
             "{count} feeds were cut off before an invalid signature",
             total.cut,
         )
-        out.info(words.format(count=WORDS.number(total.cut)))
+        out.info(template.format(count=WORDS.number(total.cut)))
     elif total.unaudited:
-        out.info(_unaudited_words(total.unaudited))
+        out.info(_unaudited_text(total.unaudited))
     for note in total.notes:
         out.warning(note)
 
 
-def _unaudited_words(count: int) -> str:
-    words = ngettext(
+def _unaudited_text(count: int) -> str:
+    template = ngettext(
         "{count} signature is still to be checked",
         "{count} signatures are still to be checked",
         count,
     )
-    return words.format(count=WORDS.number(count))
+    return template.format(count=WORDS.number(count))
 
 
-def _unreadable_words(unreadable: UnreadableRange) -> str:
-    words = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
+def _unreadable_text(unreadable: UnreadableRange) -> str:
+    template = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
     start = WORDS.number(unreadable.start)
     end = WORDS.number(unreadable.end)
-    return words.format_map({"path": unreadable.file, "from": start, "to": end})
+    return template.format_map({"path": unreadable.file, "from": start, "to": end})
 
 
-def _rejection_words(rejection: Rejection) -> str:
+def _rejection_text(rejection: Rejection) -> str:
+    """Return why a message was rejected, with the best position that is known for it."""
     author = short_id(rejection.author or "")
     sequence = rejection.sequence or 0
+    # In an old peer's log, the rest of a feed after an invalid message is reported as one range.
     if rejection.last:
-        place = _("{author}: messages {sequence} to {last} are left to other peers to send").format(
-            author=author, sequence=WORDS.number(sequence), last=WORDS.number(rejection.last)
-        )
+        position = _(
+            "{author}: messages {sequence} to {last} are left to other peers to send"
+        ).format(author=author, sequence=WORDS.number(sequence), last=WORDS.number(rejection.last))
     elif rejection.byte:
-        place = _("before byte {byte}").format(byte=WORDS.number(rejection.byte))
+        position = _("before byte {byte}").format(byte=WORDS.number(rejection.byte))
     elif rejection.line:
-        place = _("line {line}").format(line=rejection.line)
+        position = _("line {line}").format(line=rejection.line)
     elif rejection.author:
-        place = _("{author}, message {sequence}").format(author=author, sequence=sequence)
+        position = _("{author}, message {sequence}").format(author=author, sequence=sequence)
     else:
-        place = short_id(rejection.key or "")
-    return f"{place}: {_(rejection.reason)}"
+        position = short_id(rejection.key or "")
+    return f"{position}: {_(rejection.reason)}"

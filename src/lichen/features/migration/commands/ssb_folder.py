@@ -1,7 +1,18 @@
 """Migration from ssb-server: the first steps of ``import FOLDER`` and ``start --as-ssb-server``.
 
-One key must have one log. So a folder in which Lichen already stores data is used in place, and is
-never imported into a second data folder.
+ssb-server and other JavaScript peers keep their key, config and logs in an *old folder*, usually
+``~/.ssb``. Lichen's data folder (``home``) may be another one, or the same. This module imports the
+key and the network's keys, which are needed to open the data folder. The opened peer imports the
+rest (``importer.py``). With ``--as-ssb-server``, Lichen then *serves* the old folder: programs that
+were written for ssb-server find the peer there. ``lichen pub start`` uses this module too.
+
+One key must have one log, since two would sign different messages at one position, and split (fork)
+the feed for good. So a folder in which Lichen already stores data is used in place, and is never
+imported into a second data folder. ``has_log`` means Lichen's own log, and ``owner_of`` is the id
+of a folder's secret file.
+
+A ``Session`` has the settings of one command, so functions that add settings return a new one. See
+``docs/reference/ssb-server.md``.
 """
 
 from pathlib import Path
@@ -37,24 +48,32 @@ from lichen.system.drives import data_folder
 
 
 async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[Session, str | None]:
-    """Import what is new before a start; return the folder if it is to be served."""
+    """Import what the old folder has gained, before the peer starts. Raises ApiError.
+
+    Without ``as_ssb_server``, the old folder is the data folder itself. Return the session to start
+    with, and the folder to serve, or None.
+    """
     folder = session.home.directory
     if as_ssb_server:
         require_unix_socket()
-        session, folder = _find_folder(session)
+        session, folder = _find_served_folder(session)
     refuse_other_server(folder)
     if as_ssb_server:
-        session = await _prepare(session, folder)
+        session = await _import_keys(session, folder)
     warn_of_copy(session.out, session.home)
     if can_import(folder):
         try:
             await import_new_data(session, folder)
         except ApiError as error:
+            # "Locked" means that another process is using the folder.
             if as_ssb_server or error.slug == Exit.LOCKED.slug:
                 raise
-            # The user did not ask for this import, and publishing has its own check.
-            words = _("{path} was not imported: {reason}")
-            warn_or_log(session.out, words.format(path=folder, reason=WORDS.translate(error.words)))
+            # The user did not ask for this import, and each own message is preceded by another
+            # check of the old logs. So the peer can start anyway.
+            template = _("{path} was not imported: {reason}")
+            warn_or_log(
+                session.out, template.format(path=folder, reason=WORDS.translate(error.words))
+            )
     return session, str(folder) if as_ssb_server else None
 
 
@@ -82,51 +101,61 @@ def require_unix_socket() -> None:
 
 
 def warn_at_start(out: Output, service: Service) -> None:
-    """Print the warnings for a user who migrates from ssb-server."""
+    """Print the warnings for a user who migrates from ssb-server, once the peer runs."""
     served = service.settings.ssb_folder
     home = service.home
-    first = service.predecessors.fork_warning()
-    if served and owner_of(Path(served)) in service.keyring.earlier:  # moved during this run
+    # It is set while an imported folder has an old log, and Lichen has not published yet.
+    fork_warning = service.predecessors.fork_warning()
+    # The owner has moved to a new identity during this run, and the folder still has the old key.
+    if served and owner_of(Path(served)) in service.keyring.earlier:
         warn_or_log(out, " ".join(_old_key_error(Path(served)).translate(WORDS)))
-    elif first:
-        warn_or_log(out, WORDS.translate(first))
+    elif fork_warning:
+        warn_or_log(out, WORDS.translate(fork_warning))
     elif served:  # it holds the secret even if ssb-server never ran there
-        words = _(
+        template = _(
             "Never start ssb-server or another SSB app on {path}. It would lack what you publish "
             "with Lichen, and split (fork) your feed for good."
         )
-        warn_or_log(out, words.format(path=served))
+        warn_or_log(out, template.format(path=served))
+    # Publishing waits until two peers confirm the newest own message, or the owner does.
     if service.shell.is_guarded:
-        warn_or_log(out, WORDS.translate(WAITING) if first else GUARD_WAITS)
-        if first and home != find_home():
+        warn_or_log(out, WORDS.translate(WAITING) if fork_warning else GUARD_WAITS)
+        # ``WAITING`` names the command without ``--home``, which would reach another data folder.
+        if fork_warning and home != find_home():
             command = shell.join(["lichen", "allow-publishing", "--home", str(home.directory)])
             out.warning(f"  {command}")
+    # Programs take the port from the old folder's config.
     if served and service.listeners:
         folder = Path(served)
         port = read_config(folder).listening.get("port", PORT_DEFAULT)
         if port != service.listeners.port:
-            words = _("Programs will try port {port}. Set the port of this peer in {path}.")
-            warn_or_log(out, words.format(port=port, path=folder / "config"))
+            template = _("Programs will try port {port}. Set the port of this peer in {path}.")
+            warn_or_log(out, template.format(port=port, path=folder / "config"))
 
 
-def _find_folder(session: Session) -> tuple[Session, Path]:
+def _find_served_folder(session: Session) -> tuple[Session, Path]:
+    """Return the session and the old folder for ``--as-ssb-server``. Raises ApiError.
+
+    The session has the host and ports of the old config, unless Lichen's own settings name others.
+    """
     home = session.home.directory
     folder = home if is_ssb_folder(home) else served_folder()
-    usual = data_folder()
+    default_home = data_folder()
     owner = owner_of(folder)
-    if not has_log(home) and has_log(usual) and owner and owner_of(usual) == owner:
-        raise _data_exists_error(usual, _start_in(usual))
-    if home == usual and has_log(folder) and owner_of(home) != owner:
+    # The default data folder has a log for this key, and ``home`` would start a second one.
+    if not has_log(home) and has_log(default_home) and owner and owner_of(default_home) == owner:
+        raise _data_exists_error(default_home, _start_command(default_home))
+    # Lichen has run inside the old folder, and the default one lacks that key. So continue there.
+    if home == default_home and has_log(folder) and owner_of(home) != owner:
         folder = folder.resolve()
-        words = _("Lichen already keeps its data in {path}.").format(path=folder)
-        session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
+        message = _("Lichen already keeps its data in {path}.").format(path=folder)
+        session.out.warning(f"{message} {_('Other commands need that folder as --home.')}")
         session = Session(session.out, session.given(Home(folder)) | {"home": folder})
-    return Session(
-        session.out, {**read_config(folder).listening, **_given_with_home(session)}
-    ), folder
+    settings = {**read_config(folder).listening, **_settings_with_home(session)}
+    return Session(session.out, settings), folder
 
 
-def _start_in(home: Path) -> str:
+def _start_command(home: Path) -> str:
     return f"lichen start --home {shell.quote(str(home.resolve()))} --as-ssb-server"
 
 
@@ -139,67 +168,82 @@ def _data_exists_error(home: Path, command: str) -> ApiError:
 
 
 def _old_key_error(folder: Path) -> ApiError:
-    words = _("{path} is the key that you have moved from, so programs cannot connect with it.")
+    template = _("{path} is the key that you have moved from, so programs cannot connect with it.")
     return ApiError(
         Exit.REFUSED.slug,
-        words.format(path=Home(folder).secret),
+        template.format(path=Home(folder).secret),
         _("Delete that file while Lichen is stopped, and start it again with --as-ssb-server."),
     )
 
 
 def _refuse_second_log(home: Path, folder: Path) -> None:
+    """Raise ApiError if the folder to import has Lichen's data, and is not ``home`` itself."""
     if has_log(folder) and folder.resolve() != home.resolve():
         # A backup must not be started as it is: it lacks the owner's newest messages.
-        command = _start_in(folder) if is_ssb_folder(folder) else "lichen restore --help"
+        command = _start_command(folder) if is_ssb_folder(folder) else "lichen restore --help"
         raise _data_exists_error(folder, command)
 
 
-def _given_with_home(session: Session) -> dict[str, object]:
+def _settings_with_home(session: Session) -> dict[str, object]:
+    """Return the settings from flags, variables and the config file, with the data folder."""
     return {**session.given(), "home": session.home.directory}
 
 
-async def _prepare(session: Session, folder: Path) -> Session:
-    """Import a folder's secret, and return a session with its network keys. Raises ApiError."""
+async def _import_keys(session: Session, folder: Path) -> Session:
+    """Import an old folder's secret, and return a session with its network's keys.
+
+    Lichen's own settings take precedence over those keys. Raises ApiError.
+    """
     _refuse_second_log(session.home.directory, folder)
     caps = read_config(folder).caps
     secret = Home(folder).secret
     session = Session(
-        session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _given_with_home(session)
+        session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _settings_with_home(session)
     )
+    # This refuses if a JavaScript server runs there, and keeps one from starting meanwhile.
     with without_server(folder):
         if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
             arrival = read_key_file(secret)
-            ours = load_identity(session.home)
-            theirs = arrival.identity
-            if ours is None or ours.id != theirs.id:
-                if theirs.id in read_earlier_ids(session.home.directory):
+            present_identity = load_identity(session.home)
+            old_identity = arrival.identity
+            if present_identity is None or present_identity.id != old_identity.id:
+                # The owner has moved from that key to a new identity, which the import must not
+                # undo.
+                if old_identity.id in read_earlier_ids(session.home.directory):
                     raise _old_key_error(folder)
-                if ours or has_log(session.home.directory):
+                if present_identity or has_log(session.home.directory):
                     await take_identity(session, arrival)
                 else:  # nothing can conflict, so avoid opening the folder twice
                     make_private_directory(session.home.directory)
-                    write_secret(session.home, theirs)
-                session.out.info(f"{_('You are')} {theirs.id}")
+                    write_secret(session.home, old_identity)
+                session.out.info(f"{_('You are')} {old_identity.id}")
                 warn_if_exposed(session, secret)
     return session
 
 
 async def prepare_import(session: Session, folder: Path) -> Session:
-    """Import a folder's secret, and save its server's host and port. Raises ApiError."""
+    """Prepare ``lichen import FOLDER``: import its secret, and save its host and ports.
+
+    Return the session with which to import the messages. Raises ApiError.
+    """
     if not can_import(folder):
-        named = read_config(folder).path
+        # The folder's config may name another folder as the one with the data.
+        configured_path = read_config(folder).path
         raise usage_error(
             _("{path} has no file secret, flume/log.offset or db2/log.bipf.").format(path=folder),
-            f"lichen import {shell.quote(named) if named else '~/.ssb'}",
+            f"lichen import {shell.quote(configured_path) if configured_path else '~/.ssb'}",
         )
-    session = await _prepare(session, folder)
+    session = await _import_keys(session, folder)
     if Home(folder).secret.exists():
         if warning := warning_about_others(session.home.directory):
             session.out.alert(WORDS.translate(warning))
-        chosen = session.configured(session.home)
-        old = read_config(folder).listening
-        change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})
+        configured = session.configured(session.home)
+        old_listening = read_config(folder).listening
+        change_config(
+            session.home.directory,
+            {key: old_listening[key] for key in old_listening if key not in configured},
+        )
     else:
-        words = _("{path} has no secret, so only its messages and blobs are imported.")
-        session.out.warning(words.format(path=folder))
+        template = _("{path} has no secret, so only its messages and blobs are imported.")
+        session.out.warning(template.format(path=folder))
     return session

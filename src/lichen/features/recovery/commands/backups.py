@@ -1,4 +1,13 @@
-"""``identity backups``: show, set, make and end automatic backups."""
+"""``identity backups``: show, set, make and end automatic backups.
+
+Automatic backups are encrypted, and go daily or weekly to a folder that the owner has chosen. The
+commands only send requests (``api/backups.py``), to the running peer or else to the data folder,
+which they open. A running peer makes the backups by its timer. Without one, ``lichen sync`` calls
+``back_up_if_due``.
+
+With ``--json``, ``out.value`` prints its first argument instead of the text, and ``out.info`` and
+``out.warning`` print nothing. Only ``out.alert`` warns scripts too.
+"""
 
 import time
 from collections.abc import Iterator
@@ -23,11 +32,14 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
-_EVERY = {"daily": _("Every day"), "weekly": _("Every week")}
+_INTERVAL_LABELS = {"daily": _("Every day"), "weekly": _("Every week")}
 
 
 def backup_words(status: BackupStatus) -> Iterator[str]:
-    """Yield when the last automatic backup succeeded, and what is wrong."""
+    """Yield sentences on when the last automatic backup succeeded, and what is wrong.
+
+    ``lichen status`` prints them too.
+    """
     if status.is_overdue:
         yield _("A backup is overdue.")
     if status.last_at:
@@ -37,23 +49,23 @@ def backup_words(status: BackupStatus) -> Iterator[str]:
     if status.progress:
         yield _("Making the backup…")
     if status.problem:
-        yield _problem_words(status.problem)
+        yield _problem_text(status.problem)
 
 
-def _problem_words(problem: BackupProblem) -> str:
+def _problem_text(problem: BackupProblem) -> str:
     return " ".join(words_and_remedy(problem)).strip()
 
 
-def _show(out: Output, status: BackupStatus) -> None:
+def _show_status(out: Output, status: BackupStatus) -> None:
     if status.folder is None or status.every is None:
         out.value(status, _("Automatic backups are off."))
         out.flush()
         if status.problem:
-            out.info(_problem_words(status.problem))
+            out.info(_problem_text(status.problem))
         out.info(_("To turn them on: lichen identity backups set FOLDER"))
         return
-    where = f"{_EVERY[status.every]}: {status.folder}"
-    out.value(status, "\n".join([where, *backup_words(status)]))
+    schedule_line = f"{_INTERVAL_LABELS[status.every]}: {status.folder}"
+    out.value(status, "\n".join([schedule_line, *backup_words(status)]))
     out.flush()
     if status.is_same_disk:
         out.warning(WORDS.translate(same_disk_warning()))
@@ -65,7 +77,7 @@ def _show(out: Output, status: BackupStatus) -> None:
 )
 async def show_command(session: Session) -> None:
     """Show where automatic backups go, and when the last one succeeded."""
-    _show(session.out, await session.ask(api.GetBackups()))
+    _show_status(session.out, await session.ask(api.GetBackups()))
 
 
 @command(
@@ -77,7 +89,9 @@ async def show_command(session: Session) -> None:
     exits=_EXITS,
 )
 @click.argument("folder", required=False, type=click.Path(path_type=Path, readable=False))
-@click.option("--every", type=click.Choice([*_EVERY]), help=_("How often; at first, daily."))
+@click.option(
+    "--every", type=click.Choice([*_INTERVAL_LABELS]), help=_("How often; at first, daily.")
+)
 async def set_command(session: Session, folder: Path | None, every: str | None) -> None:
     """Have encrypted backups made in FOLDER, and make the first one.
 
@@ -87,10 +101,11 @@ async def set_command(session: Session, folder: Path | None, every: str | None) 
     request = api.SetBackups(absolute_path(folder) if folder else None, every)
     async with session.client() as client:
         status = await request.call(client)
+        # A new folder gets its first backup at once. A new interval alone starts none.
         if folder:
             await _back_up(session.out, client)
         else:
-            _show(session.out, status)
+            _show_status(session.out, status)
 
 
 @command("now", examples=("lichen identity backups now",), exits=_EXITS)
@@ -101,22 +116,28 @@ async def now_command(session: Session) -> None:
 
 
 async def _back_up(out: Output, client: "Client") -> None:
-    last = await watch_progress(out, api.BackUpNow().stream(client))
+    """Make a backup, and show its progress and then the new status."""
+    status = await watch_progress(out, api.BackUpNow().stream(client))
+    # With ``--json``, the status was already printed, as the last record.
     if not out.is_json:
-        _show(out, last)
+        _show_status(out, status)
 
 
 @command("off", examples=("lichen identity backups off",))
 async def off_command(session: Session) -> None:
     """Turn automatic backups off. Those that exist stay."""
-    _show(session.out, await session.ask(api.SetBackups(is_on=False)))
+    _show_status(session.out, await session.ask(api.SetBackups(is_on=False)))
 
 
 async def back_up_if_due(out: Output, client: "Client") -> None:
-    """Make a due backup if no peer runs that would. A failure is only a warning."""
+    """Make a backup if one is due, unless a peer is running, which does that itself.
+
+    A failure is only a warning, so that it does not fail the ``lichen sync`` that calls this.
+    """
     if client.is_live:
         return
     try:
+        # The records are progress reports, and last the status, even if no backup was due.
         async for record in api.BackUpNow(if_due=True).stream(client):
             if isinstance(record, BackupStatus):
                 if record.is_overdue:

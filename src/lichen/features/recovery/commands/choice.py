@@ -1,4 +1,12 @@
-"""Choosing among the backups in a folder, and naming all of them."""
+"""Chooses the backup that ``restore`` or ``identity import`` takes from a folder, and says so.
+
+The *best* backup is the one with most of the owner's messages (``store/maintenance/choice.py``).
+Its date decides only between equals, because clocks can be wrong. The other backups are printed
+too, so that the owner can see what was passed over.
+
+A *plain* backup is unencrypted, so its manifest can be read without a key. An ``Arrival`` is an
+identity that is about to be imported, with its backup once that is chosen.
+"""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -14,7 +22,13 @@ from lichen.store.maintenance.manifest import find_plain_backups
 
 
 def choose_backup(out: Output, key: Arrival | None, folder: Path) -> Arrival:
-    """Like ``add_backup``, and print the choice. With ``--json``, it is the stage ``choose``."""
+    """Return an identity with its best backup in a folder, and print the choice.
+
+    If ``key`` is None, the identity comes from the secret file in a plain backup. Raises
+    ``KeyNeeded`` if none has one, or if the backups are of several identities, and ApiError if no
+    backup fits.
+    """
+    # Encrypted backups are decrypted to compare them, which can take long.
     if key is not None and len(find_backups(folder)) > 1:
         out.info(_("Comparing the backups…"))
     arrival = add_backup(key, folder)
@@ -23,36 +37,56 @@ def choose_backup(out: Output, key: Arrival | None, folder: Path) -> Arrival:
 
 
 def choose_plain_backup(out: Output, folder: Path) -> Path:
-    """Return the best plain backup in a folder, or else the folder."""
-    found = find_plain_backups(folder)
-    if folder in found or not found:
+    """Return the best plain backup in a folder, and print the choice.
+
+    Return the folder if it is a backup itself. Do so too if it holds none: the restore then reports
+    what is wrong.
+    """
+    manifests = find_plain_backups(folder)
+    if folder in manifests or not manifests:
         return folder
-    ranked = rank(
-        [Candidate(path, it.created_ms, it.own_sequence, it.messages) for path, it in found.items()]
-    )
+    candidates = [
+        Candidate(path, manifest.created_ms, manifest.own_sequence, manifest.messages)
+        for path, manifest in manifests.items()
+    ]
+    ranked = rank(candidates)
     _print_choice(out, [*ranked, *unreadable_backups(folder)])
     return ranked[0].path
 
 
 def _print_choice(out: Output, candidates: Sequence[Candidate]) -> None:
+    """Print the chosen backup, which is the first candidate, and the others."""
     chosen, *others = candidates
     if not others:
         time = WORDS.moment(chosen.created_ms / 1000)
         out.info(f"{_('Backup of {time}').format(time=time)}: {chosen.path}")
     elif out.is_json:
-        listed: list[JsonValue] = [
-            {"path": str(each.path), "createdMs": each.created_ms, "ownSequence": each.own_sequence}
-            for each in candidates
+        backup_rows: list[JsonValue] = [
+            {
+                "path": str(backup.path),
+                "createdMs": backup.created_ms,
+                "ownSequence": backup.own_sequence,
+            }
+            for backup in candidates
         ]
-        count = len(listed)
-        out.line_of_json({"stage": "choose", "count": count, "total": count, "backups": listed})
+        # The other lines of a restore are progress records, so this one has their members too.
+        count = len(backup_rows)
+        out.line_of_json(
+            {"stage": "choose", "count": count, "total": count, "backups": backup_rows}
+        )
     else:
-        lines = [_("Chosen backup:"), _line(chosen), _("Other backups:"), *map(_line, others)]
+        lines = [
+            _("Chosen backup:"),
+            _format_backup(chosen),
+            _("Other backups:"),
+            *map(_format_backup, others),
+        ]
         out.info("\n".join(lines))
 
 
-def _line(backup: Candidate) -> str:
+def _format_backup(backup: Candidate) -> str:
     state = _("cannot be read")
+    # ``own_sequence`` is the number of the owner's messages, or None if that could not be read.
     if backup.own_sequence is not None:
         state = _("own messages: {count}").format(count=WORDS.number(backup.own_sequence))
     return f"  {backup.path} ({WORDS.moment(backup.created_ms / 1000)}; {state})"

@@ -1,4 +1,18 @@
-"""``identity import`` and ``identity status``: take in an identity, and see it come back."""
+"""``identity import`` and ``identity status``: take in an identity, and see it come back.
+
+An import gives the data folder an existing key, from its recovery words, a secret file or a backup.
+The key and its backup together are an ``Arrival``. They replace only an identity that has no
+message here. ``shares collect`` and the import of an ssb-server's folder use ``take_identity`` too.
+
+If two computers publish with one key, or one continues from an old copy, the feed splits (*forks*)
+for good. So the owner confirms that the key runs nowhere else, and the imported identity is
+*guarded*: it cannot publish until two peers have confirmed its newest message, or the owner has.
+``identity status`` shows what that waits for.
+
+A peer changes its identity between two runs: ``ImportIdentity`` stages the change, and the next
+opening of the data folder carries it out. ``session.ask`` calls the running peer, or else opens the
+folder for one request, which creates an identity if the folder has none.
+"""
 
 import os
 from contextlib import suppress
@@ -41,7 +55,11 @@ YES = click.option(
     is_flag=True,
     help=_("Confirm that the identity is yours and runs nowhere else."),
 )
-_WALLET = _("The words of a wallet also give an id, but one that has never written anything.")
+"""The option ``--yes``, which answers the question of ``confirm_identity``."""
+_WALLET_WARNING = _(
+    "The words of a wallet also give an id, but one that has never written anything."
+)
+"""A crypto wallet's 24 words come from the same list, so they too give a valid key."""
 
 
 @command(
@@ -72,20 +90,28 @@ async def import_command(
     """
     arrival = _read_arrival(session, secret_file, words_file)
     feed = arrival.identity.id
-    if arrival.has_words or arrival.backup:  # released scripts import a secret file unasked
+    # A secret file alone is imported without a question, as scripts for earlier releases expect.
+    # Without ``--yes``, it then replaces no guarded identity.
+    if arrival.has_words or arrival.backup:
         await confirm_identity(
             session, feed, is_confirmed=is_confirmed, has_words=arrival.has_words
         )
         is_confirmed = True
     await take_identity(session, arrival, replaces_guarded=is_confirmed)
+    # With a backup, ``secret_file`` is the folder of the backups.
     key_file = words_file or (None if arrival.backup else secret_file)
-    is_exposed = key_file is not None and warn_if_exposed(session, key_file)
-    await finish_import(session, feed, is_exposed=is_exposed)
+    is_key_exposed = key_file is not None and warn_if_exposed(session, key_file)
+    await finish_import(session, feed, is_exposed=is_key_exposed)
 
 
-def _read_arrival(session: Session, path: Path | None, file: Path | None) -> comeback.Arrival:
+def _read_arrival(session: Session, path: Path | None, words_file: Path | None) -> comeback.Arrival:
+    """Read the key and choose the backup that the arguments name. Raises ApiError.
+
+    ``path`` is a key file or a folder of backups. If it is None, only the words are read.
+    """
+
     def ask() -> comeback.Arrival:
-        return comeback.Arrival(ask_identity(session, file), has_words=True)
+        return comeback.Arrival(ask_identity(session, words_file), has_words=True)
 
     if path is None:
         return ask()
@@ -94,14 +120,15 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> com
         from lichen.features.recovery.unused_folder import refuse_server  # noqa: PLC0415
 
         refuse_server(session.home)
+        # Ask for the words only if they are needed: a plain backup may have the secret file.
         try:
-            return choose_backup(session.out, ask() if file else None, path.absolute())
+            return choose_backup(session.out, ask() if words_file else None, path.absolute())
         except comeback.KeyNeeded as error:
             if error.message == comeback.SEVERAL_IDENTITIES:
                 session.out.info(error.translate(WORDS)[0])
         return choose_backup(session.out, ask(), path.absolute())
     refuse_archive(path)
-    if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
+    if words_file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))
     with reading_words(session, path):
         return comeback.read_key_file(path)
@@ -110,16 +137,22 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> com
 async def confirm_identity(
     session: Session, feed: str, *, is_confirmed: bool, has_words: bool = False
 ) -> None:
-    """Show the id and name of an identity, and ask whether it runs elsewhere. Raises ApiError."""
+    """Show the id and name of an identity, and ask whether it runs elsewhere.
+
+    Raises ApiError unless the owner confirms that it does not. With ``is_confirmed``, nothing is
+    asked. ``has_words`` says that the key came from recovery words.
+    """
     out = session.out
     name = ""
+    # Looking up the name opens the folder, which would create an identity in an empty one.
     if session.home.secret.exists() and not _is_empty(session):
         name = text_member(await session.call("social.names", {"ids": [feed]}), feed)
     out.warning(_("This is the identity {id}").format(id=f"{feed} {safe_line(name, 60)}".rstrip()))
     if is_confirmed:
         return
+    # A known name shows that the identity has written, so the words are no wallet's.
     if has_words and not name:
-        out.warning(_WALLET)
+        out.warning(_WALLET_WARNING)
     out.warning(_("If it still runs elsewhere, Manyverse included, stop it there for good first."))
     if not out.confirm(_("Is it yours, and used nowhere else?")):
         message = _("The identity {id} was not imported.").format(id=feed)
@@ -129,7 +162,11 @@ async def confirm_identity(
 async def take_identity(
     session: Session, arrival: comeback.Arrival, *, replaces_guarded: bool = False
 ) -> None:
-    """Make an identity that of the data folder, whether or not a peer runs. Raises ApiError."""
+    """Give the data folder the arriving identity and its backup, if a peer runs or not.
+
+    Raises ApiError if the present identity has a message here. A guarded one may have messages that
+    have not come back yet, so it is replaced only with ``replaces_guarded``.
+    """
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
         show_progress,
         watch_progress,
@@ -142,25 +179,32 @@ async def take_identity(
     home = session.home
     identity = arrival.identity
     backup = arrival.backup
+    # An empty folder has no identity to replace, so the backup is restored straight into it.
     if backup is not None and _is_empty(session):
-        work = comeback.restore_of(identity, backup, home.directory)
-        warn_after_restore(session.out, await watch_progress(session.out, restore(work, home)))
+        planned_restore = comeback.restore_of(identity, backup, home.directory)
+        warn_after_restore(
+            session.out, await watch_progress(session.out, restore(planned_restore, home))
+        )
         backup = None
-    is_first = not home.secret.exists()
-    if is_first:
+    # Write the key before the folder is opened, which would otherwise create another.
+    is_first_key = not home.secret.exists()
+    if is_first_key:
         make_private_directory(home.directory)
         write_secret(home, identity)
     try:
         status = await session.ask(status_api.GetStatus())
     except ApiError:
-        if is_first:
+        # The folder does not open with this key, for example because its log is another identity's.
+        if is_first_key:
             remove_file(home.secret)
         raise
-    is_here = status.id == identity.id and status.is_guarded
+    is_here_and_guarded = status.id == identity.id and status.is_guarded
     needs_backup = backup and not status.own_sequence
-    if is_here and (is_first or replaces_guarded) and not needs_backup:
+    # The folder already is as an import would leave it, so no change of identity is needed.
+    if is_here_and_guarded and (is_first_key or replaces_guarded) and not needs_backup:
         if backup:
             session.out.warning(_("Your messages are here already, so the backup was not used."))
+        # Typing all the words counts as the check that ``identity check`` makes.
         if arrival.has_words:
             await session.ask(NoteWordsChecked(identity.id))
         return
@@ -187,7 +231,10 @@ def _is_empty(session: Session) -> bool:
 
 
 async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
-    """Wait until the data folder has an imported identity, and print the next steps."""
+    """Wait until the data folder has an imported identity, and print the next steps.
+
+    ``is_exposed`` goes into the JSON result: other users can read the file that the key came from.
+    """
     await wait_for_identity(session, feed)
     status = await session.ask(status_api.GetStatus())
     secret = session.home.secret
@@ -220,53 +267,60 @@ def warn_if_exposed(session: Session, secret: Path) -> bool:
 async def status_command(session: Session) -> None:
     """Show what has come back after an import, and what publishing still waits for."""
     async with session.client() as client:
-        back = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
+        # ``private`` decrypts the newest own message for the owner. Scripts do not get that text.
+        returned = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
         names = Names(client)
-        await names.learn([*back.asked, *back.unaware])
+        await names.learn([*returned.asked, *returned.unaware])
         status = await status_api.GetStatus().call(client)
     counts = _(
         "Own messages: {sequence}, follows: {follows}, circles: {circles}, encrypted messages "
         "(chats, circles and settings): {private}, own files: {blobs} of {blobsNamed}"
     ).format(
-        sequence=WORDS.number(back.sequence),
-        follows=WORDS.number(back.follows),
-        circles=WORDS.number(back.circles),
-        private=WORDS.number(back.private),
-        blobs=WORDS.number(back.blobs),
-        blobsNamed=WORDS.number(back.blobs_named),
+        sequence=WORDS.number(returned.sequence),
+        follows=WORDS.number(returned.follows),
+        circles=WORDS.number(returned.circles),
+        private=WORDS.number(returned.private),
+        blobs=WORDS.number(returned.blobs),
+        blobsNamed=WORDS.number(returned.blobs_named),
     )
-    lines = [back.id, counts]
-    if back.newest:
-        lines += newest_words(back.newest)
-    lines += [f"{names.name(peer)}: {_answer_of(peer, back)}" for peer in back.asked]
-    lines += [f"{names.name(peer)}: {_('does not keep your messages')}" for peer in back.unaware]
-    session.out.value(back, "\n".join(lines))
+    lines = [returned.id, counts]
+    if returned.newest:
+        lines += newest_words(returned.newest)
+    lines += [f"{names.name(peer)}: {_describe_answer(peer, returned)}" for peer in returned.asked]
+    lines += [
+        f"{names.name(peer)}: {_('does not keep your messages')}" for peer in returned.unaware
+    ]
+    session.out.value(returned, "\n".join(lines))
     session.out.flush()
-    for words in publishing_words(status) or [_("You can publish.")]:
-        session.out.info(words)
-    for advice in _advice(back, is_running=status.is_running):
+    for line in publishing_words(status) or [_("You can publish.")]:
+        session.out.info(line)
+    for advice in _next_steps(returned, is_running=status.is_running):
         session.out.info(advice)
 
 
-def _answer_of(peer: str, back: api.IdentityStatus) -> str:
-    if back.holders is not UNSET:
-        if peer in back.holders:
+def _describe_answer(peer: str, returned: api.IdentityStatus) -> str:
+    """Return what a peer that was asked for the own feed has of it."""
+    # ``holders`` have the newest own message and nothing newer. An older release does not send
+    # them.
+    if returned.holders is not UNSET:
+        if peer in returned.holders:
             return _("has as many of your messages as this computer")
-        if back.is_guarded and back.newest:
+        if returned.is_guarded and returned.newest:
             return _("lacks your newest message")
     return _("has answered")
 
 
-def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
+def _next_steps(returned: api.IdentityStatus, *, is_running: bool) -> list[str]:
+    """Return advice on reaching peers that have the own feed, or on trying other words."""
     advice = []
-    if back.is_unknown:
+    if returned.is_unknown:
         advice += [
             _("Nobody who was asked knows this identity."),
             _("If you have written with it, do not publish yet: ask somebody who followed you."),
-            _WALLET,
+            _WALLET_WARNING,
             _("To try other words: lichen identity import"),
         ]
-    if not back.is_guarded:
+    if not returned.is_guarded:
         return advice
     if not is_running:
         advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
@@ -277,7 +331,8 @@ def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
             "works too."
         )
     )
-    advice += [f"  lichen connect '{safe_line(address)}'" for address in back.pubs.values()]
+    # The pubs that own messages name are not dialled by themselves while publishing waits.
+    advice += [f"  lichen connect '{safe_line(address)}'" for address in returned.pubs.values()]
     return advice
 
 

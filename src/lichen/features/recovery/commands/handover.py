@@ -1,4 +1,9 @@
-"""Waiting until a data folder has changed its identity."""
+"""Waiting until a data folder has changed its identity, after an import, a restore or a move.
+
+Such a change is first *staged*: saved in the data folder, to be carried out by whoever opens the
+folder next. A running peer closes and reopens for that. If none runs, the command's next request
+opens the folder.
+"""
 
 import asyncio
 import time
@@ -9,11 +14,15 @@ from lichen.cli.words import _
 from lichen.node.errors import ApiError
 
 RESTART_S_MAX = 120.0
+"""How long to wait for the change. If it has not happened by then, it stays staged."""
 POLL_S = 0.1
 
 
 async def wait_for_identity(session: Session, feed: str) -> None:
-    """Wait until the running peer has restarted as ``feed``, or else finish the change here."""
+    """Wait until the running peer has restarted as ``feed``, or else finish the change here.
+
+    Raises ApiError after ``RESTART_S_MAX``.
+    """
     from lichen.api.requests.messages import Whoami  # noqa: PLC0415 (slow, and not for --help)
     from lichen.api.socket_client import is_running  # noqa: PLC0415
     from lichen.store.handover import is_staged  # noqa: PLC0415
@@ -22,8 +31,10 @@ async def wait_for_identity(session: Session, feed: str) -> None:
     home = session.home
     deadline = time.monotonic() + RESTART_S_MAX
     while time.monotonic() < deadline:
-        is_back = not is_staged(home.directory) and await is_running(home)
-        is_ready = is_back or not is_locked(home.directory)
+        # While the change is staged, a peer that answers still has the old identity.
+        is_restarted = not is_staged(home.directory) and await is_running(home)
+        # If no process holds the folder's lock, ``Whoami`` opens the folder, and so finishes it.
+        is_ready = is_restarted or not is_locked(home.directory)
         if is_ready and (await session.ask(Whoami())).id == feed:
             return
         await asyncio.sleep(POLL_S)

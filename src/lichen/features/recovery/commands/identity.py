@@ -1,4 +1,4 @@
-"""The group ``identity``."""
+"""The command group ``lichen identity``, which joins the commands of four modules."""
 
 from lichen.cli.command import command_group
 from lichen.cli.words import _

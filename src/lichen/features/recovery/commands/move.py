@@ -1,4 +1,19 @@
-"""``identity move``: preview a move to a new identity, and carry it out."""
+"""``identity move``: preview a move to a new identity, and carry it out.
+
+After a fork, a theft or a loss, the owner continues under another key, which publishes the old
+identity's profile, follows and other decisions again. Each of those is an *entry* of the preview. A
+*task* is something that is not taken over, such as a membership. The *claim* is a public message
+that names the old identity, and that friends need to accept the move.
+
+Usually the peer makes a new key and restarts with it. Before that, the old key can hand each circle
+of which it is the steward to an *heir*, and its repositories to the new key. With ``--from``, the
+old key is *lost*, and the present identity is the new one.
+
+A move cannot be undone, so it publishes only what was shown: the request repeats the preview's
+``sequence`` and ``digest``, and the peer (``recovery/move.py``) refuses it if the entries have
+changed. The texts that the web page uses too are in ``move_texts.py``. See
+``docs/guides/moving.md``.
+"""
 
 import time
 from collections.abc import Sequence
@@ -69,7 +84,9 @@ async def move_command(
     Shows what is taken over, and asks. After a move it shows what is left to do.
     """
     out = session.out
+    # ``claim`` is None without either flag. A move then makes the claim too.
     has_claim = claim is not False
+    # ``private`` has the peer also return what it has decrypted, such as private entries.
     choices = api.PreviewMove(
         lost=lost or "",
         as_of_ms=None if as_of is None else parse_since(as_of, time.time()),
@@ -77,40 +94,51 @@ async def move_command(
         private=True,
     )
     async with session.client() as client:
-        if not (again or lost) and (last := await api.GetLastMove(private=True).call(client)):
+        # The command is repeated to finish an interrupted move, and must not move a second time
+        # then. ``--from`` changes no key, and is repeated when more old messages have arrived.
+        if not (again or lost) and (last_move := await api.GetLastMove(private=True).call(client)):
+            # An explicit ``--claim`` publishes the claim that the last move left out.
             if claim and not dry_run:
-                last = await api.ClaimMove(private=True).call(client)
+                last_move = await api.ClaimMove(private=True).call(client)
             out.alert(_("You have moved before, so your id stays. To move once more, add --again."))
-            _show_result(out, last, await move_circles.names_in(client, last.circles))
+            _show_result(out, last_move, await move_circles.names_in(client, last_move.circles))
             return Exit.DONE
         preview = await choices.call(client)
+        # The preview has begun to fetch the lost feed, but none of it is here yet.
         if lost and not preview.sequence:
             raise ApiError(Exit.NOT_FOUND.slug, texts.NOT_HERE, texts.HOW_TO_FETCH)
         heirs = await move_circles.parse_heirs(client, preview.circles, hand_over)
         names = await move_circles.names_in(client, preview.circles)
-        offered = tuple(each.id for each in preview.repositories if each.is_offered and has_claim)
-        if hand_over_repos and not offered and not _has_handed_over(preview):
+        # A repository can be handed over only by a move with a claim.
+        offered_ids = tuple(
+            repository.id
+            for repository in preview.repositories
+            if repository.is_offered and has_claim
+        )
+        # An interrupted move may have handed them over already, and repeating it is no mistake.
+        if hand_over_repos and not offered_ids and not _has_handed_over(preview):
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
-        repositories = offered if hand_over_repos else ()
-        text = await _format_preview(preview, names, heirs, repositories, has_claim=has_claim)
-    hosting = texts.fate_of_hosting(preview.hosting) if preview.hosting else []
+        chosen_ids = offered_ids if hand_over_repos else ()
+        text = await _format_preview(preview, names, heirs, chosen_ids, has_claim=has_claim)
+    hosting_warnings = texts.fate_of_hosting(preview.hosting) if preview.hosting else []
     if dry_run:
-        out.value(preview, "\n".join([text, *map(WORDS.translate, hosting)]))
+        out.value(preview, "\n".join([text, *map(WORDS.translate, hosting_warnings)]))
         return Exit.DONE
+    # Even ``--quiet`` must not hide what the owner is asked about. ``warning`` ignores it.
     show = out.info if yes else out.warning
     show(text)
     if out.is_json and not yes:
         out.line_of_json(preview)
-    for warning in hosting:
+    for warning in hosting_warnings:
         out.alert(WORDS.translate(warning))
     if not yes and not out.can_ask():
         raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
     if not yes:
-        undecided = [each for each in preview.circles if each.id not in heirs]
+        undecided = [circle for circle in preview.circles if circle.id not in heirs]
         heirs |= move_circles.ask_heirs(out, undecided, names)
         question = _("Hand your repositories over to your new identity?")
-        if offered and not repositories and out.confirm(question):
-            repositories = offered
+        if offered_ids and not chosen_ids and out.confirm(question):
+            chosen_ids = offered_ids
     if not yes and not out.confirm(_("Move now?")):
         out.info(_("Nothing was published."))
         return Exit.REFUSED
@@ -122,7 +150,7 @@ async def move_command(
         digest=preview.digest,
         claim=has_claim,
         heirs=heirs,
-        repositories=repositories,
+        repositories=chosen_ids,
         private=True,
     )
     result = await session.ask(move)
@@ -132,39 +160,45 @@ async def move_command(
 
 
 def _has_handed_over(preview: api.MovePreview) -> bool:
-    return any(each.is_handed_over for each in preview.repositories)
+    return any(repository.is_handed_over for repository in preview.repositories)
 
 
 async def _format_preview(
     preview: api.MovePreview,
     names: Names,
     heirs: dict[str, FeedId],
-    repositories: Sequence[str],
+    chosen_ids: Sequence[str],
     *,
     has_claim: bool,
 ) -> str:
+    """Return the preview as text, with the hand-overs that are chosen so far.
+
+    ``heirs`` has the new steward for a circle's id, and ``chosen_ids`` the repositories to hand
+    over.
+    """
     entries = preview.entries
-    await names.learn(filter(is_feed_id, (ref for each in entries for ref in each.ids())))
+    await names.learn(filter(is_feed_id, (ref for entry in entries for ref in entry.ids())))
     lines = []
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
-        if not is_private or any(each.is_private for each in entries):
+        if not is_private or any(entry.is_private for entry in entries):
             lines.append(WORDS.translate(heading))
         if has_claim and not is_private and not preview.is_claimed:
             lines.append(f"  {WORDS.translate(texts.CLAIM)}: {preview.old}")
         for kind, title in texts.SECTIONS.items():
             rows = [
-                f"    {safe_line(_format_entry(each, names))}"
-                for each in entries
-                if (each.kind, each.is_private) == (kind, is_private)
+                f"    {safe_line(_format_entry(entry, names))}"
+                for entry in entries
+                if (entry.kind, entry.is_private) == (kind, is_private)
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
     await names.learn(feed for task in preview.tasks for feed in task.people)
     lines += _format_tasks(api.other_tasks(preview), preview.old, names)
     if unsettled := api.unsettled_in(preview):
         lines.append(WORDS.translate(texts.UNSETTLED))
-        lines += [f"  {safe_line(WORDS.translate(each))}" for each in unsettled]
+        lines += [f"  {safe_line(WORDS.translate(sentence))}" for sentence in unsettled]
     lines += move_circles.format_circles(preview.circles, names, heirs)
-    lines += _format_repositories(preview.repositories, repositories, has_claim=has_claim)
+    lines += _format_repositories(preview.repositories, chosen_ids, has_claim=has_claim)
+    # These warnings are about giving up the present key, which a move from a lost one keeps.
     if not preview.is_lost:
         if preview.ignored:
             lines.append(WORDS.translate(texts.IGNORED))
@@ -175,7 +209,9 @@ async def _format_preview(
 
 
 def _format_entry(entry: api.MoveEntry, names: Names) -> str:
+    """Return an entry as one line, which begins with the id that ``--without`` takes."""
     parts = [f"[{entry.id}] {WORDS.moment(entry.at_ms / 1000)}"]
+    # A fact is a private note or setting. Those of Lichen itself have a title.
     if title := texts.title_of_fact(entry):
         parts += WORDS.translate(title), " → ".join(map(names.name, entry.ids()))
         return " · ".join(filter(None, parts))
@@ -188,6 +224,7 @@ def _format_entry(entry: api.MoveEntry, names: Names) -> str:
 
 
 def _format_tasks(tasks: list[api.MoveTask], old: FeedId, names: Names) -> list[str]:
+    """Return the lines about what is not taken over; none if there is no task."""
     rows = []
     for task in tasks:
         name = task.name or ", ".join(names.name(feed) for feed in task.people if feed != old)
@@ -197,22 +234,28 @@ def _format_tasks(tasks: list[api.MoveTask], old: FeedId, names: Names) -> list[
 
 
 def _format_repositories(
-    repositories: Sequence[api.MoveRepository], chosen: Sequence[str], *, has_claim: bool
+    repositories: Sequence[api.MoveRepository], chosen_ids: Sequence[str], *, has_claim: bool
 ) -> list[str]:
+    """Return the lines about what becomes of the repositories; none if there are none."""
     lines = []
-    for each in repositories:
-        fate = texts.fate_of_repository(each, is_chosen=each.id in chosen)
-        lines.append(f"  {safe_line(each.name)}: {' '.join(map(WORDS.translate, fate))}")
-    left = [each for each in repositories if not each.is_handed_over and each.id not in chosen]
-    if any(each.is_offered for each in left):
+    for repository in repositories:
+        fate = texts.fate_of_repository(repository, is_chosen=repository.id in chosen_ids)
+        lines.append(f"  {safe_line(repository.name)}: {' '.join(map(WORDS.translate, fate))}")
+    staying = [
+        repository
+        for repository in repositories
+        if not repository.is_handed_over and repository.id not in chosen_ids
+    ]
+    if any(repository.is_offered for repository in staying):
         offer = _("To hand over those that can be, add --hand-over-repos.")
         lines.append(f"  {offer if has_claim else WORDS.translate(texts.NEEDS_CLAIM)}")
-    if left:
+    if staying:
         lines.append(f"  {WORDS.translate(texts.START_ANEW)}")
     return [WORDS.translate(texts.REPOSITORIES), *lines] if lines else []
 
 
 def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
+    """Print the new id on standard output, and what is left to do on standard error."""
     out.value(result, result.new)
     out.flush()
     steps = {
@@ -224,11 +267,11 @@ def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
     if not result.is_claimed:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"
     moved = _("You have moved from {id}.").format(id=result.old)
-    lines = (f"  {step}: {typed}" for step, typed in steps.items())
-    left = _format_tasks(api.other_tasks(result), result.old, names)
-    left += move_circles.format_circles(result.circles, names, {})
-    left += _format_repositories(result.repositories, (), has_claim=result.is_claimed)
-    out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *left]))
+    step_lines = (f"  {step}: {command_line}" for step, command_line in steps.items())
+    left_behind = _format_tasks(api.other_tasks(result), result.old, names)
+    left_behind += move_circles.format_circles(result.circles, names, {})
+    left_behind += _format_repositories(result.repositories, (), has_claim=result.is_claimed)
+    out.info("\n".join([moved, *step_lines, WORDS.translate(texts.THIEF), *left_behind]))
 
 
 COMMANDS: tuple[click.Command, ...] = (move_command,)

@@ -1,4 +1,15 @@
-"""The circles in ``identity move``: their new stewards, and what becomes of them."""
+"""The circles in ``identity move``: their new stewards, and what becomes of them.
+
+A new identity is neither steward nor member of the old one's circles. So before the move, the old
+key can hand each circle of which it is the steward to another member, the *heir*.
+``commands/move.py`` uses this module to read that choice from ``--hand-over`` or a prompt, and to
+print it.
+
+In a ``MoveCircle``, ``candidates`` are the possible heirs, the deputy first. ``obstacles`` has
+those of them who cannot take over yet, because they may lack the circle's newest key or must update
+Lichen. ``heir`` is set once the circle has been handed over. Without a hand-over, the ``deputy``,
+or else any member, can continue it as a new circle.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
@@ -19,39 +30,49 @@ if TYPE_CHECKING:
 
 
 async def names_in(client: "Client", circles: Sequence[MoveCircle]) -> Names:
-    """Return the names of the people who may keep these circles."""
+    """Return the names of the heirs, deputies and candidates of some circles."""
     names = Names(client)
-    people = (feed for each in circles for feed in (each.heir, each.deputy, *each.candidates))
+    people = (
+        feed for circle in circles for feed in (circle.heir, circle.deputy, *circle.candidates)
+    )
     await names.learn(filter(None, people))
     return names
 
 
 async def parse_heirs(
-    client: "Client", circles: Sequence[MoveCircle], typed: Sequence[tuple[str, str]]
+    client: "Client", circles: Sequence[MoveCircle], typed_pairs: Sequence[tuple[str, str]]
 ) -> dict[str, FeedId]:
-    """Return the ids for pairs of a circle and a person. Raises ApiError."""
+    """Return the heir for each circle's id, from the pairs ``--hand-over CIRCLE PERSON``.
+
+    Raises ApiError unless a pair names exactly one circle, and a person who can take it over.
+    """
     heirs: dict[str, FeedId] = {}
-    for name, person in typed:
-        found = _matches(circles, name)
+    for name, person in typed_pairs:
+        matches = _circles_named(circles, name)
         heir = FeedId(await resolve_id(client, person, PERSON))
-        if len(found) != 1 or heir not in (found[0].heir, *found[0].candidates):
+        # The present heir is accepted too, so that an interrupted move can be repeated as typed.
+        if len(matches) != 1 or heir not in (matches[0].heir, *matches[0].candidates):
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
-        texts.check_heir(found[0], heir)
-        heirs[found[0].id] = heir
+        texts.check_heir(matches[0], heir)
+        heirs[matches[0].id] = heir
     return heirs
 
 
-def _matches(circles: Sequence[MoveCircle], text: str) -> list[MoveCircle]:
+def _circles_named(circles: Sequence[MoveCircle], text: str) -> list[MoveCircle]:
+    """Return the circles whose id (``%…``) or name is, or begins with, a typed text."""
     if text.startswith("%"):
-        return [each for each in circles if each.id.startswith(text.removesuffix(ELLIPSIS))]
-    return named_as(text, [(each.name, each) for each in circles], takes_prefix=True)
+        return [circle for circle in circles if circle.id.startswith(text.removesuffix(ELLIPSIS))]
+    return named_as(text, [(circle.name, circle) for circle in circles], takes_prefix=True)
 
 
 def ask_heirs(out: Output, circles: Sequence[MoveCircle], names: Names) -> dict[str, FeedId]:
-    """Offer to hand each circle to its deputy, or else to its earliest member."""
+    """Offer each circle to its first candidate without an obstacle; return who was accepted.
+
+    That is its deputy, or else its earliest member. The result has the heir for each circle's id.
+    """
     heirs: dict[str, FeedId] = {}
     for circle in circles:
-        if ready := _ready(circle):
+        if ready := _ready_candidates(circle):
             heir = ready[0]
             question = _("Hand {circle} over to {name}?")
             if out.confirm(question.format(circle=_title(circle), name=names.name(heir))):
@@ -66,22 +87,26 @@ def format_circles(
     lines = []
     for circle in circles:
         heir = heirs.get(circle.id)
-        person = heir or circle.heir or circle.deputy
-        fate = texts.fate_of(circle, names.name(person) if person else "", is_chosen=bool(heir))
+        successor = heir or circle.heir or circle.deputy
+        fate = texts.fate_of(
+            circle, names.name(successor) if successor else "", is_chosen=bool(heir)
+        )
         lines.append(f"  {_title(circle)}: {' '.join(map(WORDS.translate, fate))}")
-        if {*circle.without_posters}.intersection([heir] if heir else circle.candidates):
+        # The Lichen of these members may not show a steward who asks to join through a poster.
+        possible_heirs = [heir] if heir else circle.candidates
+        if {*circle.without_posters}.intersection(possible_heirs):
             lines.append(f"    {WORDS.translate(texts.OLD_HEIR)}")
         if not heir:
             for text, waiting in texts.waiting_heirs(circle):
                 lines.append(f"    {WORDS.translate(text)} {', '.join(map(names.name, waiting))}")
-            if people := " | ".join(map(names.name, _ready(circle))):
+            if people := " | ".join(map(names.name, _ready_candidates(circle))):
                 lines.append(f"    --hand-over {short_id(circle.id)} [{people}]")
     if not lines:
         return []
     return [WORDS.translate(texts.CIRCLES), *lines, f"  {WORDS.translate(texts.WAY_BACK)}"]
 
 
-def _ready(circle: MoveCircle) -> list[FeedId]:
+def _ready_candidates(circle: MoveCircle) -> list[FeedId]:
     return [feed for feed in circle.candidates if feed not in circle.obstacles]
 
 

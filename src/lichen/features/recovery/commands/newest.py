@@ -1,4 +1,9 @@
-"""Describes the newest own message, by which the owner can tell whether their feed is complete."""
+"""Describes the newest own message, by which the owner can tell whether their feed is complete.
+
+After an import or a restore, publishing while own messages are missing would split (fork) the feed
+for good. ``identity status`` and ``allow-publishing`` print these lines, so that the owner can
+compare them with what they last published.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -11,10 +16,11 @@ if TYPE_CHECKING:
 
 
 def newest_words(newest: "NewestMessage | None") -> list[str]:
-    """Return lines that describe the newest own message."""
+    """Return lines that describe the newest own message. None means that there is none here."""
     if newest is None:
         return [_("None of your messages is here.")]
     time = WORDS.moment(newest.timestamp / 1000)
+    # The peer sends the kind as English text, or not at all if it is an older release.
     kind = WORDS.translate(phrase_of(newest.kind or "")) or newest.key
     return [
         _("Your newest message here is from {time}.").format(time=time),
@@ -23,7 +29,11 @@ def newest_words(newest: "NewestMessage | None") -> list[str]:
 
 
 def unheard_words(unheard: "Unheard") -> list[str]:
-    """Return lines that say where messages may be that the owner does not know of."""
+    """Return lines that say where own messages may be that the owner does not know of.
+
+    Lichen publishes some messages by itself, such as admissions to a circle. The lines name the
+    computers that may have those, and have not been heard from. There may be no line.
+    """
     from lichen.features.recovery.wording import unheard_phrases  # noqa: PLC0415 (not for --help)
 
-    return [WORDS.translate(each) for each in unheard_phrases(unheard)]
+    return [WORDS.translate(phrase) for phrase in unheard_phrases(unheard)]

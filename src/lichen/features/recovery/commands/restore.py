@@ -1,4 +1,14 @@
-"""The steps of ``lichen restore``: choose the backup, and fill an empty or unused folder."""
+"""The steps of ``lichen restore``: choose the backup, and fill an empty or unused folder.
+
+``restore_command.py`` calls ``restore_backup``, and reports the result. A *plain* backup is
+unencrypted, and may include the secret file. An encrypted one is opened by the recovery words,
+which are also the key. Of several backups, the *best* is the one with most of the owner's messages.
+
+There are two kinds of target. An empty data folder is filled directly, by this process. A folder
+with an *unused* identity, one that has no message there, may have a running peer. So the backup
+goes through the method ``ImportIdentity``, after which the peer restarts as the backup's identity.
+The unused key is kept in a file. Any other data folder is refused.
+"""
 
 from pathlib import Path
 
@@ -41,22 +51,32 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
     if unused is None:
         with store_errors():
             refuse_used_target(session.home.directory)  # before anybody types the words
+    # ``path`` may be a whole disk, with the automatic backups in a subfolder that has a marker
+    # file.
     path = find_marked(path)
     comeback.refuse_closed_folder(path)
-    plain = find_plain_backups(path)
-    if is_shared := len({each.feed for each in plain.values()}) > 1:
+    plain_backups = find_plain_backups(path)
+    has_several_identities = len({manifest.feed for manifest in plain_backups.values()}) > 1
+    if has_several_identities:
         session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
-    if path in plain or not (is_shared or find_backups(path) or has_hosted_backups(path)):
-        result = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
+    # The words open encrypted backups, among them those that a host made of its members. They also
+    # say whose backup to take. A plain backup that is named directly needs none.
+    needs_words = path not in plain_backups and (
+        has_several_identities or find_backups(path) or has_hosted_backups(path)
+    )
+    if not needs_words:
+        restored = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
     else:
-        result = await _restore_best(session, path, ask_identity(session, words_file), unused)
-    if unused and (kept := session.home.directory / unused_secret_name(unused.id)).exists():
-        words = _("This folder had an identity with no message here. Its key is kept in {path}")
-        session.out.warning(words.format(path=kept))
-    return result
+        restored = await _restore_best(session, path, ask_identity(session, words_file), unused)
+    if unused and (old_secret := session.home.directory / unused_secret_name(unused.id)).exists():
+        template = _("This folder had an identity with no message here. Its key is kept in {path}")
+        session.out.warning(template.format(path=old_secret))
+    return restored
 
 
 async def _restore_plain(session: Session, backup: Path, unused: Identity | None) -> Restored:
+    """Restore a plain backup. ``unused`` is the identity to replace; None in an empty folder."""
+    # If ``backup`` is no backup at all, the restore or ``read_manifest`` reports that below.
     if backup in find_plain_backups(backup):
         with store_errors():
             refuse_unreadable(backup)
@@ -64,15 +84,19 @@ async def _restore_plain(session: Session, backup: Path, unused: Identity | None
         return await watch_progress(session.out, restore(backup, session.home))
     with store_errors():
         manifest = read_manifest(backup)
-        if not manifest.files.keys().isdisjoint(SERVER_FILES):  # no server runs in a peer's folder
+        # The backup of a room or pub needs an empty folder: no server runs in that of a peer.
+        if not manifest.files.keys().isdisjoint(SERVER_FILES):
             raise not_empty(session.home.directory)
     if manifest.has_secret:
         identity = comeback.read_key_file(backup / SECRET_FILE).identity
         return await _replace_identity(session, backup, identity)
+    # The folder already has the backup's key, so the backup needs no secret file.
     if manifest.feed == unused.id:
         return await _replace_identity(session, backup, unused)
-    work = KeylessRestore(backup, session.home)
-    return await watch_progress(session.out, restore(work, session.home))
+    # No key is at hand for ``ImportIdentity``. So no peer may run, and the folder does not open
+    # until the owner has added the secret file.
+    keyless_restore = KeylessRestore(backup, session.home)
+    return await watch_progress(session.out, restore(keyless_restore, session.home))
 
 
 async def _restore_best(
@@ -96,30 +120,33 @@ async def _restore_best(
 
 
 async def _fill_empty(session: Session, backup: Path, identity: Identity) -> Restored:
-    work = comeback.restore_of(identity, backup, session.home.directory)
-    result = await watch_progress(session.out, restore(work, session.home))
+    """Restore an identity's backup into an empty data folder, and add its secret file."""
+    planned_restore = comeback.restore_of(identity, backup, session.home.directory)
+    restored = await watch_progress(session.out, restore(planned_restore, session.home))
     if not session.home.secret.exists():
         write_secret(session.home, identity)
-    return result
+    return restored
 
 
 async def _replace_identity(session: Session, backup: Path, identity: Identity) -> Restored:
+    """Have the peer restore a backup, and restart as its identity in place of the unused one."""
+    # The unused identity is replaced even if it is guarded: still waiting for its own messages.
     request = ImportIdentity(encode_secret_file(identity), str(backup), replaces_guarded=True)
     async with session.client() as client:
-        result = await show_progress(session.out, request.stream(client))
+        restored = await show_progress(session.out, request.stream(client))
     await wait_for_identity(session, identity.id)
-    return result or _result_from_backup(session, backup, identity)
+    return restored or _result_from_backup(session, backup, identity)
 
 
 def _result_from_backup(session: Session, backup: Path, identity: Identity) -> Restored:
     """Describe a restore by its backup, for a peer of an older release, which sends no result."""
-    work = Restore(backup, session.home.directory)
+    planned_restore = Restore(backup, session.home.directory)
     with store_errors():
         if backup in find_plain_backups(backup):
-            work.manifest = read_manifest(backup)
+            planned_restore.manifest = read_manifest(backup)
         else:
-            check = Verification(backup, identity)
-            for _progress in check.run():  # the manifest comes last
+            verification = Verification(backup, identity)
+            for _progress in verification.run():  # the manifest comes last
                 pass
-            work.manifest = check.manifest
-    return restore_result(work, session.home)
+            planned_restore.manifest = verification.manifest
+    return restore_result(planned_restore, session.home)

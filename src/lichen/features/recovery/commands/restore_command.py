@@ -1,4 +1,17 @@
-"""``restore``: fill an empty or unused data folder from a backup."""
+"""``restore``: fill an empty or unused data folder from a backup, and report what came back.
+
+``restore.py`` does the work. It is slow to import, so ``--help`` loads only this module. A folder
+is *unused* if its identity has no message there.
+
+A backup may lack the owner's last messages, and publishing without them would split (fork) the feed
+for good. So a restored peer waits until two others confirm its newest message: the *guard*.
+
+``Restored.server`` is set for a room or a pub. ``Restored.members`` is set for a *host*, whose
+computer also runs the peers of members who have only a phone. A host's *journal* on the backup disk
+has the messages that came after the backup, and is replayed too.
+
+With ``--json``, the result was already printed as the last record, so only the exit code is added.
+"""
 
 from pathlib import Path
 
@@ -16,6 +29,7 @@ from lichen.features.recovery.commands.words import words_option
 from lichen.store.maintenance.report import describe_reach, describe_unread
 
 MEMBERS_WAIT = _("Your members cannot write while a question is open. See: lichen host answer")
+"""A restored host must first say whether any member was removed after the backup."""
 
 
 @command(
@@ -50,61 +64,73 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
 
     restored = await restore_backup(session, Path(absolute_path(src)), words_file)
+    if not session.out.is_json:
+        _show_restored(session, restored, src)
+    is_incomplete = (
+        restored.blobs_damaged
+        or restored.blobs_missing
+        or restored.messages_unread
+        or (restored.members and restored.members.is_incomplete)
+    )
+    return Exit.PARTLY_DONE if is_incomplete else Exit.DONE
+
+
+def _show_restored(session: Session, restored: Restored, src: Path) -> None:
+    """Print what came back from the backup in ``src``, what did not, and what to do next."""
     out = session.out
     damaged = restored.blobs_damaged
     missing = restored.blobs_missing
-    if not out.is_json:
-        messages, feeds = _restored_counts(restored)
-        words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
-            path=restored.directory,
-            messages=WORDS.number(messages),
-            feeds=WORDS.number(feeds),
-        )
-        is_room = bool(restored.server and restored.server.kind == "room")
-        if is_room:
-            words = _("The room is restored to {path}").format(path=restored.directory)
-        out.text(words)
-        if damaged:
-            words = ngettext(
-                "{n} damaged picture was left out; it will be fetched again.",
-                "{n} damaged pictures were left out; they will be fetched again.",
-                damaged,
-            )
-            out.warning(words.format(n=WORDS.number(damaged)))
-        if missing:
-            words = ngettext(
-                "{n} picture is missing from the backup; it will be fetched again.",
-                "{n} pictures are missing from the backup; they will be fetched again.",
-                missing,
-            )
-            out.warning(words.format(n=WORDS.number(missing)))
-            out.warning(_missing_hint(restored, src))
-        if not is_room:
-            warn_after_restore(out, restored)
-        if not session.home.secret.exists():
-            words = _("Your secret key was not in it. Put your copy here: {path}")
-            out.warning(words.format(path=restored.secret))
-        if restored.server:
-            describe_restored_server(out, restored, restored.server)
-        elif not (restored.members and restored.members.can_publish):
-            out.warning(GUARD_WAITS)
-            out.warning(_("Never start the old peer again: one identity on one device."))
-        members = restored.members
-        if (
-            members
-            and members.reaches_s
-            and not (members.move or members.are_missing or members.is_unmarked)
-        ):
-            out.warning(
-                _(
-                    "If this was only a trial, do not start this copy. Your real host may stop "
-                    "sending until you answer there: lichen host answer"
-                )
-            )
-    is_incomplete = restored.messages_unread or (
-        restored.members and restored.members.is_incomplete
+    messages, feeds = _restored_counts(restored)
+    summary = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
+        path=restored.directory,
+        messages=WORDS.number(messages),
+        feeds=WORDS.number(feeds),
     )
-    return Exit.PARTLY_DONE if damaged or missing or is_incomplete else Exit.DONE
+    # A room only relays connections, and has no messages to count or to miss.
+    is_room = bool(restored.server and restored.server.kind == "room")
+    if is_room:
+        summary = _("The room is restored to {path}").format(path=restored.directory)
+    out.text(summary)
+    if damaged:
+        template = ngettext(
+            "{n} damaged picture was left out; it will be fetched again.",
+            "{n} damaged pictures were left out; they will be fetched again.",
+            damaged,
+        )
+        out.warning(template.format(n=WORDS.number(damaged)))
+    if missing:
+        template = ngettext(
+            "{n} picture is missing from the backup; it will be fetched again.",
+            "{n} pictures are missing from the backup; they will be fetched again.",
+            missing,
+        )
+        out.warning(template.format(n=WORDS.number(missing)))
+        out.warning(_missing_blobs_hint(restored, src))
+    if not is_room:
+        warn_after_restore(out, restored)
+    if not session.home.secret.exists():
+        template = _("Your secret key was not in it. Put your copy here: {path}")
+        out.warning(template.format(path=restored.secret))
+    members = restored.members
+    if restored.server:
+        describe_restored_server(out, restored, restored.server)
+    # A host that has moved here with its last backup may be spared the guard.
+    elif not (members and members.can_publish):
+        out.warning(GUARD_WAITS)
+        out.warning(_("Never start the old peer again: one identity on one device."))
+    # A host's restore leaves a mark on the backup disk, and the old host stops sending when it sees
+    # that. A planned move is no trial, and an unmarked restore goes unnoticed.
+    if (
+        members
+        and members.reaches_s
+        and not (members.move or members.are_missing or members.is_unmarked)
+    ):
+        out.warning(
+            _(
+                "If this was only a trial, do not start this copy. Your real host may stop "
+                "sending until you answer there: lichen host answer"
+            )
+        )
 
 
 def _restored_counts(restored: Restored) -> tuple[int, int]:
@@ -116,17 +142,26 @@ def _restored_counts(restored: Restored) -> tuple[int, int]:
     return messages, feeds
 
 
-def _missing_hint(restored: Restored, src: Path) -> str:
-    if any(each.sha256 for name, each in restored.manifest.files.items() if name != "secret"):
-        words = _("If you have its folder blobs elsewhere, put it back, and restore again: {path}")
-        return words.format(path=src / "blobs")
+def _missing_blobs_hint(restored: Restored, src: Path) -> str:
+    """Return where the missing pictures may be, which depends on the kind of backup."""
+    # Only a plain (unencrypted) backup has hashes of its databases in the manifest.
+    if any(file.sha256 for name, file in restored.manifest.files.items() if name != "secret"):
+        template = _(
+            "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
+        )
+        return template.format(path=src / "blobs")
     return _("A host's backup needs the folder beside it whose name begins with lichen-files.")
 
 
 def warn_after_restore(out: Output, restored: Restored) -> None:
-    """Say how far a restore reaches, what it has closed or missed, and what became of members."""
-    for phrase in restored.members.describe(WORDS.moment) if restored.members else ():
-        out.warning(WORDS.translate(phrase))
+    """Say how far a restore reaches, what it has closed or missed, and what became of members.
+
+    ``identity import`` prints this too.
+    """
+    if restored.members:
+        for phrase in restored.members.describe(WORDS.moment):
+            out.warning(WORDS.translate(phrase))
+    # With ``reaches_s``, ``describe`` has named the time up to which backup and journal reach.
     if not (restored.members and restored.members.reaches_s):
         out.info(WORDS.translate(describe_reach(WORDS.moment(restored.manifest.created_ms / 1000))))
     if restored.messages_unread:

@@ -1,4 +1,12 @@
-"""What ``lichen restore`` tells the operator of a room or a pub."""
+"""What ``lichen restore`` tells the operator of a room or a pub.
+
+A restore undoes what happened after the backup, so a role or an invite that has ended since is
+valid again. The operator has to check them.
+
+A *room* only relays connections, and has all its state in its database. A *pub* also publishes its
+members and bans in its own feed. So it can get the later ones back from its members, and would
+split (fork) that feed if it signed before it has them.
+"""
 
 from lichen.cli.output import Output
 from lichen.cli.words import WORDS, _
@@ -10,8 +18,8 @@ from lichen.system import shell
 def describe_restored_server(out: Output, restored: Restored, server: RestoredServer) -> None:
     """Print the roles and invites that may have ended after the backup, and the next steps."""
 
-    def command_line(*words: str) -> str:
-        return shell.join(["lichen", *words, "--home", restored.directory])
+    def command_line(*arguments: str) -> str:
+        return shell.join(["lichen", *arguments, "--home", restored.directory])
 
     out.text(_("All browsers are signed out."))
     if server.staff:
@@ -34,13 +42,15 @@ def describe_restored_server(out: Output, restored: Restored, server: RestoredSe
     out.flush()
     backup_time = WORDS.moment(restored.manifest.created_ms / 1000)
     if server.kind == "room":
-        words = _("Members, bans, names and settings are as of {time}. Repeat any later changes.")
-        out.warning(words.format(time=backup_time))
+        template = _(
+            "Members, bans, names and settings are as of {time}. Repeat any later changes."
+        )
+        out.warning(template.format(time=backup_time))
     else:
-        words = _("Roles, privacy mode and quotas are as of {time}. Repeat any later changes.")
-        out.warning(words.format(time=backup_time))
-        words = _(
+        template = _("Roles, privacy mode and quotas are as of {time}. Repeat any later changes.")
+        out.warning(template.format(time=backup_time))
+        template = _(
             "Never start the old pub again. Start this one, and let members connect, which brings "
             "back its later follows and bans. It signs nothing until you confirm: {command}"
         )
-        out.warning(words.format(command=command_line("allow-publishing")))
+        out.warning(template.format(command=command_line("allow-publishing")))

@@ -1,6 +1,18 @@
 """``shares``: give shares of the key to friends, check them, answer a request, and come back.
 
-Shares are made and opened in this process, with the secret file. No method handles one in clear.
+The secret key is split into *shares*, one for each of some friends, the *keepers*. Any
+``threshold`` of the shares give the key back. The commands belong to three situations:
+
+- ``give``, ``drill``: the owner sends the shares, and checks that the keepers can open them.
+- ``ask``, ``collect``: somebody who has lost their key makes a request, and adds the answers.
+- ``answer``: a keeper encrypts their share for such a request.
+
+Requests and answers are texts that travel by any channel, and neither proves who wrote it. So the
+person reads six words of the request's hash to each keeper, and confirms the id that the answers
+give. The request's one-off key and the answers stay in a file of the data folder (``RequestFile``).
+
+Shares are made and opened in this process, with the secret file. No method of the peer's API
+handles one in clear. See ``docs/guides/shares.md``.
 """
 
 import sys
@@ -44,7 +56,7 @@ else:
     shares = later("lichen.features.recovery.shares")
 
 TEXT_BYTES_MAX = 1 << 20
-"""What is read of a saved mail."""
+"""The most that is read from a file or a pipe, which may hold a whole saved mail."""
 _FILE = click.argument("file", required=False, type=click.Path(path_type=Path))
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.WRONG_KEY)
 
@@ -53,24 +65,30 @@ _EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.WRONG_KEY)
 async def status_command(session: Session) -> None:
     """Show which friends have confirmed your shares, and whose shares you keep."""
     async with session.client() as client:
-        found = await api.GetShares().call(client)
+        state = await api.GetShares().call(client)
         names = Names(client)
-        keepers = found.given.keepers if found.given else []
-        await names.learn([*(each.id for each in keepers), *(each.owner for each in found.kept)])
-    given = found.given
+        keepers = state.given.keepers if state.given else []
+        await names.learn(
+            [*(keeper.id for keeper in keepers), *(kept.owner for kept in state.kept)]
+        )
+    given = state.given
     lines = [WORDS.translate(given.describe()) if given else _("You have not given any shares.")]
-    for each in keepers:
-        lines.append(f"  {names.name(each.id)}: {WORDS.translate(shares.STATES[each.state])}")
-        if each.answered_at:
+    for keeper in keepers:
+        lines.append(f"  {names.name(keeper.id)}: {WORDS.translate(shares.STATES[keeper.state])}")
+        if keeper.answered_at:
             lines[-1] += (
-                f" ({_('Last answer: {time}').format(time=WORDS.moment(each.answered_at))})"
+                f" ({_('Last answer: {time}').format(time=WORDS.moment(keeper.answered_at))})"
             )
     if given:
         lines += map(WORDS.translate, host_warnings(session.home))
-    if found.kept:
-        lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
-    kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
-    session.out.value({"given": to_json(given), "kept": kept}, "\n".join(lines))
+    if state.kept:
+        lines.append(_("Shares that you keep"))
+        lines += [f"  {names.name(kept.owner)}" for kept in state.kept]
+    # ``state.kept`` also has the encrypted shares themselves, which are not printed.
+    kept_rows: JsonValue = [
+        {"owner": kept.owner, "hasMoved": kept.has_moved} for kept in state.kept
+    ]
+    session.out.value({"given": to_json(given), "kept": kept_rows}, "\n".join(lines))
 
 
 @command("give", examples=("lichen shares give ada ben cem dora eli --threshold 3",), exits=_EXITS)
@@ -86,20 +104,22 @@ async def give_command(
     session: Session, friends: tuple[str, ...], threshold: int | None, yes: bool
 ) -> None:
     """Give each of these friends a share of your key, in a private message."""
-    identity, out = await own_identity(session), session.out
+    identity = await own_identity(session)
+    out = session.out
     async with session.client() as client:
-        ids = [FeedId(await resolve_id(client, each, PERSON)) for each in friends]
-        found = await api.GetShares().call(client)
+        ids = [FeedId(await resolve_id(client, friend, PERSON)) for friend in friends]
+        state = await api.GetShares().call(client)
         keepers = list(dict.fromkeys(ids))
         names = Names(client)
         await names.learn(keepers)
-    threshold = share_messages.choose_threshold(keepers, found.friends, threshold)
+    threshold = share_messages.choose_threshold(keepers, state.friends, threshold)
     lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
-    lines += [f"  {names.name(each)}" for each in keepers]
+    lines += [f"  {names.name(keeper)}" for keeper in keepers]
     lines += map(WORDS.translate, [*share_messages.WARNINGS, *host_warnings(session.home)])
+    # Even ``--quiet`` must not hide what the owner is asked about. ``warning`` ignores it.
     show = out.info if yes else out.warning
     show("\n".join(lines))
-    _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)
+    _require_agreement(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)
     contents = share_messages.make_shares(identity, keepers, threshold)
     await session.ask(PublishMany(contents))
     done = _("The shares are given. To check that they arrive: lichen shares drill")
@@ -113,9 +133,9 @@ async def drill_command(session: Session) -> None:
     Their peers answer by themselves when they are online. A friend is asked at most every three
     days, and not while a question is open.
     """
-    answer = await session.ask(api.StartDrill())
-    words = _("Friends asked: {count}. To see who has answered: lichen shares status")
-    session.out.value(answer, words.format(count=len(answer.asked)))
+    drill = await session.ask(api.StartDrill())
+    template = _("Friends asked: {count}. To see who has answered: lichen shares status")
+    session.out.value(drill, template.format(count=len(drill.asked)))
 
 
 @command(
@@ -133,23 +153,27 @@ async def answer_command(session: Session, friend: str, file: Path | None, yes: 
     """
     from lichen.node.runtime.keyring import Keyring  # noqa: PLC0415 (slow, and not for --help)
 
-    keyring, out = Keyring(await own_identity(session), b""), session.out
+    keyring = Keyring(await own_identity(session), b"")  # only to decrypt, so no network key
+    out = session.out
     async with session.client() as client:
         owner = await resolve_id(client, friend, FEED)
-        found = await api.GetShares().call(client)
+        state = await api.GetShares().call(client)
         names = Names(client)
         await names.learn([owner])
-    keyring.add_earlier(found.earlier_keys)
-    if (kept := next((each for each in found.kept if each.owner == owner), None)) is None:
-        words = _("You keep no share of {name}.").format(name=names.name(owner))
-        raise ApiError(Exit.NOT_FOUND.slug, words)
+    # The share may be encrypted for an identity from which the keeper has moved since.
+    keyring.add_earlier(state.earlier_keys)
+    kept = next((kept for kept in state.kept if kept.owner == owner), None)
+    if kept is None:
+        message = _("You keep no share of {name}.").format(name=names.name(owner))
+        raise ApiError(Exit.NOT_FOUND.slug, message)
     request = share_requests.ShareRequest.parse(_read_text(session, file))
+    # The friend seems to have a new identity, so somebody else may be after the old key.
     if kept.has_moved:
         out.alert(WORDS.translate(share_requests.MOVED))
     out.alert(f"{WORDS.translate(share_requests.IMPOSTOR)}\n  {' '.join(request.words)}")
     question = _("Has {name} read these six words to you?").format(name=names.name(owner))
-    _agree(session, question, _("No answer was made."), is_agreed=yes)
-    text = request.answer(keyring, kept, found.name)
+    _require_agreement(session, question, _("No answer was made."), is_agreed=yes)
+    text = request.answer(keyring, kept, state.name)
     out.value({"owner": owner, "words": [*request.words], "answer": text}, text)
 
 
@@ -169,6 +193,7 @@ async def ask_command(session: Session, cancel: bool) -> None:
         share_requests.RequestFile(home).erase()
         out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
         return
+    # The recovered key could not replace an identity that has messages here, so refuse at once.
     if home.secret.exists() and (await session.ask(status_api.GetStatus())).own_sequence:
         raise identity_exists(home)
     request = share_requests.RequestFile(home).open()
@@ -196,9 +221,9 @@ async def collect_command(
     The answer is read from FILE, from a pipe, or as you paste it. An empty text adds nothing.
     The exit code is 3 while answers are missing.
     """
-    own = share_requests.RequestFile(session.home)
+    request_file = share_requests.RequestFile(session.home)
     out = session.out
-    if own.request is None:
+    if request_file.request is None:
         raise ApiError(
             Exit.NOT_FOUND.slug,
             _("No request is open."),
@@ -206,42 +231,50 @@ async def collect_command(
         )
     try:
         if (text := _read_text(session, file)).strip():
-            own.add(text)
+            request_file.add(text)
     except ApiError as error:
+        # "Unchanged" means that this answer was added before.
         if error.slug != Exit.UNCHANGED.slug:
             raise
         out.alert(error.translate(WORDS)[0])  # go on, so that the same command can be repeated
-    collected = [each for each in own.collected() if expected in (None, each.owner)]
-    for each in collected:
-        out.info(f"{each.owner} {safe_line(each.name, 60)}")
-        for helper in each.helpers:
-            fault = f": {WORDS.translate(helper.fault)}" if helper.fault else ""
+    # The answers are grouped by the id that they name. Whoever sees the request can answer with an
+    # identity of their own, so with several ids, the owner must choose by ``--id``.
+    collected = [
+        answers for answers in request_file.collected() if expected in (None, answers.owner)
+    ]
+    for answers in collected:
+        out.info(f"{answers.owner} {safe_line(answers.name, 60)}")
+        for helper in answers.helpers:
+            problem = f": {WORDS.translate(helper.fault)}" if helper.fault else ""
             name = safe_line(helper.name, 60) or _("Somebody")
-            out.info(f"  {helper.number}. {name}{fault}")
-        out.info(WORDS.translate(each.describe()))
+            out.info(f"  {helper.number}. {name}{problem}")
+        out.info(WORDS.translate(answers.describe()))
     if len(collected) > 1:
         out.alert(f"{WORDS.translate(share_requests.MIXED)} (--id ID)")
     if len(collected) != 1 or (identity := collected[0].identity) is None:
-        shown: list[JsonValue] = [
-            {"id": each.owner, "count": each.count, "threshold": each.threshold}
-            for each in collected
+        progress_rows: list[JsonValue] = [
+            {"id": answers.owner, "count": answers.count, "threshold": answers.threshold}
+            for answers in collected
         ]
-        out.value({"collected": shown}, _("For each answer, run: lichen shares collect"))
+        out.value({"collected": progress_rows}, _("For each answer, run: lichen shares collect"))
         return Exit.PARTLY_DONE
     await confirm_identity(session, identity.id, is_confirmed=is_confirmed)
+    # The owner has just confirmed, so even an identity that waits for its messages is replaced.
     await take_identity(session, comeback.Arrival(identity), replaces_guarded=True)
-    own.erase()
+    request_file.erase()
     await finish_import(session, identity.id)
     return Exit.DONE
 
 
-def _agree(session: Session, question: str, refusal: str, *, is_agreed: bool) -> None:
+def _require_agreement(session: Session, question: str, refusal: str, *, is_agreed: bool) -> None:
+    """Raise ApiError with ``refusal`` unless the user says yes, or did with ``--yes``."""
     if not (is_agreed or session.out.confirm(question)):
         hint = _("To confirm without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, refusal, "" if session.out.can_ask() else hint)
 
 
 def _read_text(session: Session, file: Path | None) -> str:
+    """Return a request or an answer from a file, a pipe or a hidden prompt. Raises ApiError."""
     if file is not None and file != Path("-"):
         try:
             with file.open("rb") as opened:
@@ -251,7 +284,8 @@ def _read_text(session: Session, file: Path | None) -> str:
     if not sys.stdin.isatty():
         return _decode(sys.stdin.buffer.read(TEXT_BYTES_MAX))
     with hidden_input() as ask:
-        text = line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
+        line = ask(_("Paste the text; it stays hidden. An empty line ends:"))
+        text = line
         while line.strip():
             line = ask("…")
             text += line

@@ -1,7 +1,13 @@
 """``identity words`` and ``identity check``, and reading recovery words for other commands.
 
+The 24 *recovery words* are the secret key in another form. ``recovery/words.py``, imported as
+``words``, converts and parses them, and this module is their side of the terminal. The commands for
+import, restore and hosting use it too. (``WORDS`` is unrelated: it is the translator.)
+
 Words come from a file, a pipe or a hidden prompt. They are never an argument, which other users and
-the shell's history would see, and never pass through the local API.
+the shell's history would see, and never pass through the local API. So these commands read the
+secret file themselves, and only tell the peer that the check was passed, which automatic backups
+wait for.
 """
 
 import os
@@ -34,8 +40,9 @@ else:
     words = later("lichen.features.recovery.words")
 
 ROWS = 6
+"""The words are printed in four columns of six, numbered down each column."""
 CLEAR_SCREEN = b"\x1b[H\x1b[2J\x1b[3J"
-"""It also clears what has scrolled out of view."""
+"""The escape codes that clear a terminal, and also what has scrolled out of view."""
 
 reveal_option = click.option(
     "--reveal", is_flag=True, help=_("Write the words even to a file or a pipe.")
@@ -78,10 +85,12 @@ def print_words(session: Session, identity: "Identity", *, reveal: bool) -> None
             _("The words are shown only on a terminal."),
             _("To write them to a file or a pipe, add --reveal."),
         )
-    own = words.words_of(identity)
-    cells = [f"{place:2}. {word:10}" for place, word in enumerate(own, 1)]
+    recovery_words = words.words_of(identity)
+    cells = [f"{position:2}. {word:10}" for position, word in enumerate(recovery_words, 1)]
     rows = ["".join(cells[row::ROWS]).rstrip() for row in range(ROWS)]
-    out.value({"id": identity.id, "words": list(own)}, "\n".join([identity.id, "", *rows]))
+    out.value(
+        {"id": identity.id, "words": list(recovery_words)}, "\n".join([identity.id, "", *rows])
+    )
     out.flush()
 
 
@@ -95,7 +104,10 @@ def save_words(identity: "Identity", file: Path) -> None:
 
 
 def write_down(session: Session, identity: "Identity", title: str) -> None:
-    """Show the words in a terminal until three of them are typed from paper."""
+    """Show the words in a terminal, and ask for three of them from paper.
+
+    After a wrong answer, it starts again. An empty answer raises ApiError.
+    """
     out = session.out
     while True:
         try:
@@ -105,10 +117,11 @@ def write_down(session: Session, identity: "Identity", title: str) -> None:
             with hidden_input() as ask:
                 ask(_("Then press Enter, which clears the screen."))
         finally:
+            # Also after Ctrl-C, so that the words do not stay on the screen.
             out.raw(CLEAR_SCREEN)
         out.warning(_("Type these three words from your paper."))
         with hidden_input() as ask:
-            answers = {at: ask(_word_prompt(at)) for at in words.draw_places()}
+            answers = {position: ask(_word_prompt(position)) for position in words.draw_places()}
         try:
             words.check_answers(identity, answers)
         except ApiError as error:
@@ -130,14 +143,17 @@ async def check_command(session: Session, words_file: Path | None) -> None:
 
     On a terminal, it asks for three of them. From a file or a pipe, it checks all 24.
     """
-    own = await own_identity(session)
+    identity = await own_identity(session)
     if words_file is None and session.out.can_ask():
         with hidden_input() as ask:
-            words.check_answers(own, {at: ask(_word_prompt(at)) for at in words.draw_places()})
-    elif (other := ask_identity(session, words_file)).id != own.id:
+            words.check_answers(
+                identity,
+                {position: ask(_word_prompt(position)) for position in words.draw_places()},
+            )
+    elif (other := ask_identity(session, words_file)).id != identity.id:
         message = _("These words belong to another identity: {id}").format(id=other.id)
         raise ApiError(Exit.WRONG_KEY.slug, message, _("To see yours: lichen identity words"))
-    checked = await session.ask(NoteWordsChecked(own.id))
+    checked = await session.ask(NoteWordsChecked(identity.id))
     session.out.value(checked, _("Your words are correct."))
 
 
@@ -146,6 +162,7 @@ async def own_identity(session: Session) -> "Identity":
     from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.handover import is_staged  # noqa: PLC0415
 
+    # While a change of identity is staged, the secret file may still have the old key.
     if is_staged(session.home.directory):
         await session.ask(status_api.GetStatus())  # finishes an interrupted change of identity
     identity = load_identity(session.home)
@@ -161,12 +178,17 @@ def ask_identity(session: Session, file: Path | None) -> "Identity":
             return words.read_words(_read_file(file))
         if not sys.stdin.isatty():
             return words.read_words(sys.stdin.buffer.read(words.TYPED_MAX))
-        return _prompt(session)
+        return _prompt_for_words(session)
 
 
 @contextmanager
 def reading_words(session: Session, file: Path | None) -> Iterator[None]:
-    """Refuse words in place of a file name, and add suggestions to an error about a typo."""
+    """Wrap the reading of words from ``file``, which may be None. Raises ApiError.
+
+    It refuses words that were given in place of the file's name, and adds suggestions to an error
+    about a typo.
+    """
+    # ``WALLET_COUNTS`` are the shorter lengths of such phrases, from 12 words on.
     is_phrase = file and len(words.split_words(file.name)) >= min(words.WALLET_COUNTS)
     if is_phrase and not os.path.exists(str(file)):  # noqa: PTH110 (never raises)
         raise usage_error(
@@ -176,9 +198,10 @@ def reading_words(session: Session, file: Path | None) -> Iterator[None]:
     try:
         yield
     except words.Mistyped as error:
-        if session.out.is_json:  # scripts log their errors
+        # Suggestions come close to the secret, and scripts log their errors.
+        if session.out.is_json:
             raise
-        raise ApiError(error.slug, error.message, _advice(error)) from None
+        raise ApiError(error.slug, error.message, _typo_advice(error)) from None
 
 
 def _read_file(file: Path) -> bytes:
@@ -189,37 +212,40 @@ def _read_file(file: Path) -> bytes:
         raise cannot_read(file, error) from error
 
 
-def _prompt(session: Session) -> "Identity":
+def _prompt_for_words(session: Session) -> "Identity":
     """Read lines until there are enough words or a line is empty, then have typos corrected."""
     if not session.out.can_ask():
         raise usage_error(_("The recovery words are needed, from a file or a pipe."))
     session.out.warning(_("Type or paste the words; they stay hidden. An empty line ends."))
     with hidden_input() as ask:
         typed = ""
-        found = list[str]()
-        while (count := sum(map(bool, found))) < words.COUNT:
+        typed_words = list[str]()
+        # ``split_words`` gives an empty word for a number that a numbered list leaves out.
+        while (count := sum(map(bool, typed_words))) < words.COUNT:
             if not (line := ask(_word_prompt(count + 1))).strip():
                 break
             typed += line
-            found = words.split_words(typed)
+            typed_words = words.split_words(typed)
         while True:
             try:
                 return words.read_words(typed)
             except words.Mistyped as error:
-                session.out.warning(f"{error.translate(WORDS)[0]}\n{_advice(error)}")
-                for place in error.places:
-                    found[place - 1] = ask(_word_prompt(place)).strip()
-                    if not found[place - 1]:
+                session.out.warning(f"{error.translate(WORDS)[0]}\n{_typo_advice(error)}")
+                for position in error.places:
+                    typed_words[position - 1] = ask(_word_prompt(position)).strip()
+                    # An empty line gives up.
+                    if not typed_words[position - 1]:
                         raise
-                typed = " ".join(found)
-                found = words.split_words(typed)
+                typed = " ".join(typed_words)
+                typed_words = words.split_words(typed)
 
 
-def _word_prompt(place: int) -> str:
-    return _("Word {place}:").format(place=place)
+def _word_prompt(position: int) -> str:
+    return _("Word {place}:").format(place=position)
 
 
-def _advice(error: words.Mistyped) -> str:
+def _typo_advice(error: words.Mistyped) -> str:
+    """Return the words that may have been meant, or else the error's general hint."""
     return "\n".join(map(WORDS.translate, error.suggestions)) or WORDS.translate(error.hint)
 
 

@@ -1,4 +1,9 @@
-"""Automatic backups: their folder and interval, their state, and a backup on request."""
+"""The page for automatic backups: their folder and interval, their state, and a backup on request.
+
+The schedule and the work belong to ``Backups``, a part of the running peer. This page passes its
+forms on to that, and offers the disks that are plugged in as *drives*. In Termux, on Android, the
+only drive is the phone's shared storage, which outlasts the app.
+"""
 
 import asyncio
 from pathlib import Path
@@ -29,42 +34,46 @@ async def card(visit: OwnVisit) -> Status:
 
 
 async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show the state and the forms."""
-    status, drives = Backups.of(visit.service).status(), await _drives()
+    """Show the state of the backups, and the forms. ``error`` is why a form was refused."""
+    status = Backups.of(visit.service).status()
+    drives = await _writable_drives()
     data = {
         "status": status,
+        # Only the recovery words open the backups, so the owner has to check those first.
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
         "host_warnings": host_warnings(visit.service.home),
-        "drives": {spell_path(each): each.name for each in drives},
-        "version": _version(status, drives),
+        "drives": {spell_path(drive): drive.name for drive in drives},
+        "version": _page_version(status, drives),
     }
-    shown = shown_form(visit, "web/recovery/backups.html", data, error)
+    page = shown_form(visit, "web/recovery/backups.html", data, error)
     this_system = {
         "is_in_shared_storage": features.RUNS_IN_TERMUX
         and any(status.folder == str(drive / SHARED_FOLDER) for drive in drives),
         "same_disk_warning": same_disk_warning(),
     }
-    return replace(shown, template_only=this_system)
+    return replace(page, template_only=this_system)
 
 
-async def _drives() -> list[Path]:
+async def _writable_drives() -> list[Path]:
     return await asyncio.to_thread(find_drives, is_writable=True)
 
 
-def _version(status: Status, drives: list[Path]) -> str:
+def _page_version(status: Status, drives: list[Path]) -> str:
+    """Return a digest of what can change on the open page. A new one makes it refresh."""
     problem = status.problem and status.problem.words
     return digest_of((status.progress, status.last_s, status.folder, problem, [*map(str, drives)]))
 
 
 async def watch_backups(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when the page does."""
-    return {"version": _version(Backups.of(visit.service).status(), await _drives())}
+    """Return the page's version. It is polled, since backups and disks cause no message."""
+    return {"version": _page_version(Backups.of(visit.service).status(), await _writable_drives())}
 
 
 async def act_on_backups(visit: OwnVisit) -> Answer:
     """Change the schedule, begin a backup, or dismiss the reminder. Raises ApiError."""
     backups = Backups.of(visit.service)
     form = visit.form
+    # Choosing a folder also begins the first backup there. It runs in the background.
     match form.get("act"):
         case "choose":
             await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
@@ -78,6 +87,7 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
             backups.begin()
         case "off":
             await backups.turn_off()
+        # Hides Home's reminder of an overdue backup for a while. No current template sends it.
         case "later":
             backups.dismiss_reminder()
             return Moved("/")

@@ -1,6 +1,13 @@
-"""The pages for coming back: take a key, and confirm whose it is.
+"""The pages for coming back with an existing identity: take its key, and confirm whose it is.
 
-Between the two, the key is only in the peer's memory. The forms carry its id.
+``RETURN`` takes recovery words, a secret file or the folder of a backup, and only reads them. The
+key and its backup together are an ``Arrival``. ``CONFIRM`` shows whose it is, and asks whether it
+still runs elsewhere, since two computers that publish with one key split (fork) its feed for good.
+Between the two pages, the key is only in the peer's memory (``_Pending``). The forms carry its id.
+
+After a yes, ``recovery/comeback.py`` restores the backup, and the peer restarts as that identity.
+Only an identity without a message here can be replaced. The new one is usually *guarded*: it cannot
+publish until two peers have confirmed its newest message. ``PROGRESS`` shows that wait.
 """
 
 import asyncio
@@ -42,18 +49,23 @@ else:
 RETURN = "/recovery/return"
 CONFIRM = "/recovery/return/confirm"
 KEPT_S_MAX = 1800.0
-"""How long a key waits for the owner's answer."""
+"""How long a key stays in memory while it waits for the owner's answer."""
 RESTORE_WAIT_S = 3.0
 """How long the form waits for a restore before the page shows its progress."""
 
 
 class _Pending:
-    """The key that waits for an answer, and then the work of taking it in."""
+    """The key that waits for an answer, and then the work of taking it in.
+
+    ``peer.shared`` makes one for the whole peer, so all windows see the same key.
+    """
 
     def __init__(self, _peer: Peer) -> None:
         self.arrival: comeback.Arrival | None = None
-        self.fault: ApiError | None = None
+        self.error: ApiError | None = None
+        """Why the last attempt to take the key in has failed."""
         self.progress = Progress("", 0, 1)
+        """How far the restore is. The stage is empty until the first report."""
         self.task: asyncio.Task[None] | None = None
         self._expiry: asyncio.TimerHandle | None = None
 
@@ -62,20 +74,26 @@ class _Pending:
         return self.task is not None and not self.task.done()
 
     def keep(self, arrival: comeback.Arrival | None) -> None:
+        """Hold a key for ``KEPT_S_MAX`` in place of the previous one. None only forgets that."""
         if self._expiry is not None:
             self._expiry.cancel()
         self.arrival = arrival
-        self.fault = None
+        self.error = None
         if arrival is not None:
             self._expiry = asyncio.get_running_loop().call_later(KEPT_S_MAX, self.keep, None)
 
     async def take_in(self, service: Service, arrival: comeback.Arrival) -> None:
+        """Restore the backup, if any, and have the peer restart as the identity.
+
+        It runs as a task, so an error is saved for the page instead of raised.
+        """
+        # Restart the key's time, and clear the error of an earlier attempt.
         self.keep(arrival)
         try:
             async for progress in comeback.take_in(service, arrival):
                 self.progress = progress
         except ApiError as error:
-            self.fault = error
+            self.error = error
 
 
 async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
@@ -85,11 +103,12 @@ async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_used": visit.peer.log.received(visit.peer.id) > 0,
         "drives": [*map(spell_path, drives)],
     }
-    shown = shown_form(visit, "web/recovery/return.html", data, error)
+    page = shown_form(visit, "web/recovery/return.html", data, error)
+    # In Termux, on Android, the only drive is the shared storage. A sent form keeps what was typed.
     if features.RUNS_IN_TERMUX and drives and not visit.form:
         folder = await asyncio.to_thread(_folder_to_suggest, drives[0])
-        return replace(shown, data={**shown.data, "typed": {"folder": folder}})
-    return shown
+        return replace(page, data={**page.data, "typed": {"folder": folder}})
+    return page
 
 
 def _folder_to_suggest(shared_storage: Path) -> str:
@@ -105,17 +124,22 @@ def _folder_to_suggest(shared_storage: Path) -> str:
 
 
 async def read_key(visit: OwnVisit) -> Answer:
-    """Read the words or the secret file, and find the backup. Raises ApiError."""
-    typed = visit.form.get("words", "").strip()
+    """Read the words or the secret file, find the backup, and lead to ``CONFIRM``.
+
+    Typed words count before an uploaded file. A folder alone is enough if a plain (unencrypted)
+    backup in it has the secret file. Raises ApiError.
+    """
+    typed_words = visit.form.get("words", "").strip()
     folder = visit.form.get("folder", "")
     arrival = None
-    if typed:
-        identity = await asyncio.to_thread(words.read_words, typed)
+    if typed_words:
+        identity = await asyncio.to_thread(words.read_words, typed_words)
         arrival = comeback.Arrival(identity, has_words=True)
     elif file := visit.uploads.get("secret"):
         arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
     if folder.strip():
         data_folder = visit.service.home.directory
+        # These come first, because ``parse_folder`` might only say that there is no such folder.
         await asyncio.to_thread(lambda: refuse_hidden(parse_path(folder), data_folder))
         await asyncio.to_thread(lambda: refuse_archive(parse_path(folder)))
         await asyncio.to_thread(lambda: comeback.refuse_closed_folder(parse_path(folder)))
@@ -124,16 +148,18 @@ async def read_key(visit: OwnVisit) -> Answer:
     if arrival is None:
         message = N_("Enter your recovery words, or choose a secret file or a backup.")
         raise ApiError("usage", message)
-    return _ask(visit, arrival)
+    return _keep_and_confirm(visit, arrival)
 
 
 def ask_to_confirm(visit: OwnVisit, identity: Identity) -> Answer:
-    """Keep a key in memory, and lead to the question whether to use it. Raises ApiError."""
-    return _ask(visit, comeback.Arrival(identity))
+    """Keep a key that friends' shares gave, and lead to ``CONFIRM``. Raises ApiError."""
+    return _keep_and_confirm(visit, comeback.Arrival(identity))
 
 
-def _ask(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
+def _keep_and_confirm(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
+    """Keep a key in memory, and lead to ``CONFIRM``. Raises ApiError if it cannot be used."""
     refuse_if_used(visit.service, replaces_guarded=True)
+    # A key that is being taken in stays, and the new one is dropped.
     if not (pending := visit.peer.shared(_Pending)).is_working:
         pending.keep(arrival)
     return Moved(CONFIRM)
@@ -142,6 +168,7 @@ def _ask(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
 async def show_confirm(visit: OwnVisit) -> Answer:
     """Show whose identity waits and ask whether it runs elsewhere, or show the restore."""
     pending = visit.peer.shared(_Pending)
+    # The key has expired, or the peer has restarted with it and so has a new ``_Pending``.
     if (arrival := pending.arrival) is None:
         return Moved(PROGRESS if visit.service.shell.is_guarded else RETURN)
     feed = arrival.identity.id
@@ -149,10 +176,11 @@ async def show_confirm(visit: OwnVisit) -> Answer:
         "feed": feed,
         "has_words": arrival.has_words,
         "backup": arrival.backup and {"path": arrival.backup, "at_s": arrival.created_ms / 1000},
+        # The first candidate is the chosen backup.
         "others": arrival.candidates[1:],
         "is_replacing": visit.service.shell.is_guarded and feed != visit.peer.id,
         "restoring": await watch_restore(visit),
-        "fault": pending.fault,
+        "fault": pending.error,
         "faces": await visit.peer.faces([feed]),
     }
     return Shown("web/recovery/confirm.html", data)
@@ -168,9 +196,11 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
             await asyncio.wait([pending.task])
         pending.keep(None)
         return Moved(RETURN)
+    # The checkbox has the id that the page showed. Another window may have sent another key since.
     if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
         pending.task = asyncio.create_task(pending.take_in(visit.service, arrival))
         await asyncio.wait([pending.task], timeout=RESTORE_WAIT_S if arrival.backup else None)
+    # ``is_handing_over``: the change is staged, and the peer is about to restart.
     return Moved(PROGRESS if visit.service.gate.is_handing_over else CONFIRM)
 
 

@@ -1,4 +1,17 @@
-"""Moving to a new identity: the preview with its form, and what is left to do afterwards."""
+"""The pages for moving to a new identity: the preview with its form, and what is left to do.
+
+After a fork, a theft or a loss, the owner continues under another key, which publishes the old
+identity's profile, follows and other decisions again. Each of those is an *entry*. The *claim* is a
+public message that names the old identity. ``recovery/move.py`` does the work.
+
+Usually the peer makes a new key and restarts. Before that, the old key can hand its circles to new
+stewards, the *heirs*, and its repositories to the new key. If the old key is *lost*, the present
+identity is the new one, and the peer first has to fetch the old feed.
+
+The preview takes ``lost`` and ``as-of`` (ignore what was written later, as by a thief) from the
+query. Its form sends them back with the preview's ``sequence`` and ``digest``, and the move is
+refused if the entries have changed since.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -27,12 +40,15 @@ else:
 PATH = "/recovery/move"
 DONE = f"{PATH}/done"
 _WITHOUT = "without-"
+"""With an entry's id, the name of the checkbox that leaves the entry out."""
 _HEIR = "heir-"
+"""With a circle's id, the name of the field for its new steward. Any other value keeps it."""
 _REPOSITORY = "repository-"
+"""With a repository's id, the name of the field that is "on" to hand it over, or "stay"."""
 
 
 async def card(visit: OwnVisit) -> api.MoveResult | None:
-    """Return the last move, for the overview."""
+    """Return the move that led to this identity, or None, for the card on the overview."""
     return moves.saved_move(visit.service.context)
 
 
@@ -73,25 +89,29 @@ def _people_of(move: api.MovePreview | api.MoveResult) -> set[FeedId]:
     return people
 
 
-async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
-    """Show everything that a move would take over."""
+async def show_preview(visit: OwnVisit, form_error: ApiError | None) -> Answer:
+    """Show everything that a move would take over. ``form_error`` is why one was refused."""
     typed = visit.form or visit.query
     try:
         request = _read_move(visit)
     except ApiError as error:
+        # The time is invalid, so show the error above a preview without it.
         request = api.Move(lost=typed.get("lost", ""))
-        fault = error
+        form_error = error
     try:
+        # A refused form has the sequence of its outdated preview, which would hide newer messages.
         preview = await moves.preview_move(visit.service, replace(request, sequence=None))
     except ApiError as error:
+        # The usage error means that ``lost`` is not the id of another identity.
         if error.slug != "usage":
             raise
         return await show_lost(visit, error)
-    image = next((each.text for each in preview.entries if each.id == "image"), None)
-    has_image = image and visit.peer.blobs.size(BlobId(image)) is not None
-    if image and not has_image:
-        visit.peer.blobs.want(BlobId(image))
-    people = {ref for each in preview.entries for ref in each.ids() if is_feed_id(ref)}
+    image_id = next((entry.text for entry in preview.entries if entry.id == "image"), None)
+    has_image = image_id and visit.peer.blobs.size(BlobId(image_id)) is not None
+    # The profile picture is not here, as is likely for a lost identity, so ask peers for it.
+    if image_id and not has_image:
+        visit.peer.blobs.want(BlobId(image_id))
+    people = {ref for entry in preview.entries for ref in entry.ids() if is_feed_id(ref)}
     people |= _people_of(preview)
     data = {
         "preview": preview,
@@ -99,16 +119,16 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
         "unsettled": api.unsettled_in(preview),
         "texts": texts,
         "typed": typed,
-        "fault": fault,
+        "fault": form_error,
         "people": people,
         "has_image": has_image,
         "faces": await visit.peer.faces({preview.old, *people}, unpictured=people),
     }
-    return Shown("web/recovery/move.html", data, 400 if fault else 200)
+    return Shown("web/recovery/move.html", data, 400 if form_error else 200)
 
 
 async def show_lost(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
-    """Ask for the id of an identity whose key is lost."""
+    """Ask for the id of an identity whose key is lost. The setting ``LOST`` has the last one."""
     lost = visit.query.get("lost") or visit.service.store.local.setting(LOST) or ""
     return Shown(
         "web/recovery/move_lost.html", {"lost": lost, "fault": fault}, 400 if fault else 200
@@ -123,24 +143,26 @@ async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
 
 async def submit_move(visit: OwnVisit) -> Answer:
     """Move as previewed. A form that is sent again leads to the result. Raises ApiError."""
-    last = moves.saved_move(visit.service.context)
-    if last and not visit.form.get("lost") and visit.form.get("old") == last.old:
+    last_move = moves.saved_move(visit.service.context)
+    # A second click must not move the new identity too. A move from a lost key may be repeated.
+    if last_move and not visit.form.get("lost") and visit.form.get("old") == last_move.old:
         return Moved(DONE)
     await moves.move(visit.service, _read_move(visit))
     return Moved(DONE)
 
 
 async def show_done(visit: OwnVisit) -> Answer:
-    """Show the steps after a move."""
+    """Show the steps after a move, or lead to the preview if there was none."""
     service = visit.service
-    if (last := await moves.last_move(service)) is None:
+    if (last_move := await moves.last_move(service)) is None:
         return Moved(PATH)
     data = {
-        "move": last,
-        "tasks": api.other_tasks(last),
+        "move": last_move,
+        "tasks": api.other_tasks(last_move),
         "texts": texts,
+        # Whether the owner has checked the recovery words of the new key.
         "is_checked": is_checked(service.store.local, service.keyring.id),
-        "faces": await visit.peer.faces(_people_of(last)),
+        "faces": await visit.peer.faces(_people_of(last_move)),
     }
     return Shown("web/recovery/move_done.html", data)
 

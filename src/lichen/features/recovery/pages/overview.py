@@ -1,6 +1,7 @@
-"""Recovery and backups: a card for each way to recover.
+"""The page Recovery and backups: a card for each way to recover.
 
-The data of a card comes from ``card`` in the part's module, and its template is ``PART_card.html``.
+Each card belongs to a module in ``PARTS``. Its data comes from that module's function ``card``, and
+its template is ``NAME_card.html``.
 """
 
 from lichen.features.recovery.pages import backups, move, shares, words
@@ -13,11 +14,14 @@ PARTS = {"words": words, "backups": backups, "shares": shares, "move": move}
 async def show_overview(visit: OwnVisit) -> Answer:
     """Show the cards."""
     service = visit.service
-    own = visit.peer.id
+    own_id = visit.peer.id
     data = {
         "cards": {name: await part.card(visit) for name, part in PARTS.items()},
-        "is_checked": is_checked(service.store.local, own),
-        "is_unused": not service.store.log.received(own) and not service.shell.is_guarded,
+        # The owner has shown that they have the recovery words.
+        "is_checked": is_checked(service.store.local, own_id),
+        # No own message is here, and the peer does not wait for any (``is_guarded``).
+        "is_unused": not service.store.log.received(own_id) and not service.shell.is_guarded,
+        # The check of the words leads here with ``?checked``.
         "is_just_checked": "checked" in visit.query,
     }
     return Shown("web/recovery/overview.html", data)

@@ -1,8 +1,17 @@
 """The page Publishing: why publishing waits or is paused, and what of the own feed has come back.
 
-A key that was used elsewhere cannot publish until two peers have confirmed its newest message.
-The core enforces that. Here the owner can reach them and see what returns, or confirm that no newer
-message exists. The web app also serves this page as ``/publishing``, and handles its forms.
+Publishing while own messages are missing would split (fork) the feed for good. The page has three
+cases:
+
+- The *guard*: after an import or a restore, the key cannot publish until two peers have confirmed
+  its newest message. Here the owner can reach them, and see what returns (``Comeback``).
+- A *pause*: the data folder is a copy, or the feed has forked. Only the owner can end it.
+- ``awaits_owner``: the guard has ended, but the peer publishes nothing by itself until the owner
+  has published, or confirmed the newest message.
+
+The owner overrides the guard or a pause by typing a sentence. This module only shows the state, and
+enforces nothing. ``program/pages/status.py`` also serves the page as ``/publishing``, where paired
+devices and scripts can read it, and handles its forms.
 """
 
 import msgspec
@@ -26,15 +35,24 @@ class Comeback(msgspec.Struct, frozen=True):
 
     returned: IdentityStatus
     people: list[FeedId]
+    """The peers that were asked for the own feed, and the other connected ones."""
     offered: dict[FeedId, str]
+    """The addresses to offer for connecting: of peers on the local network, and joined pubs."""
     rooms: tuple[tuple[FeedId, str], ...]
+    """The joined rooms, each with its name."""
     is_hidden: bool
+    """This peer only listens on the local network. False with a proxy, which enforces that."""
     faces: dict[FeedId, Face]
     is_behind: bool
     """A peer reports own messages that are not here."""
     members: RestoredMembers | None
+    """What a host's restore said about its hosted members; None if there was no such restore."""
     would_be_found: bool = False
-    """The peer knows other computers of its private circles, but does not beep for them."""
+    """The peer knows other computers of its private circles, but does not beep for them.
+
+    A *beep* is a broadcast on the local network that only they recognise. The page offers to turn
+    it on.
+    """
 
 
 async def _read_comeback(visit: OwnVisit) -> Comeback:
@@ -62,27 +80,34 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
 async def publishing_page(
     visit: OwnVisit, typed: str = "", *, is_script: bool, is_returning: bool = False
 ) -> Answer:
-    """Show why publishing is blocked, and how to override it. ``typed`` is a wrong confirmation.
+    """Show why publishing is blocked, and how to override it.
 
-    The steps of coming back count private data, so neither a device nor a script gets them.
+    ``typed`` is a confirmation that did not match the sentence. ``is_script`` says that a program
+    asks, which gets nothing decrypted. ``is_returning`` shows the steps of coming back even without
+    the guard. They count private data, so neither a paired device nor a script gets them.
     """
     service = visit.service
     translate = visit.words.translate
     pause = service.store.pause
     shell = service.shell
-    is_open = not (pause or visit.device or is_script)
-    is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
-    has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
+    may_show_steps = not (pause or visit.device or is_script)
+    # Peers were asked for the own feed, and none of it came, so the key may be the wrong one.
+    is_feed_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(
+        visit.peer.id
+    )
+    has_steps = may_show_steps and (is_returning or shell.is_guarded or is_feed_unknown)
     comeback = await _read_comeback(visit) if has_steps else None
     is_waiting = shell.is_guarded and not pause
-    is_asking = shell.is_guarded or shell.automatic.awaits_owner or pause is not None
+    needs_decision = shell.is_guarded or shell.automatic.awaits_owner or pause is not None
     data = {
         "pause": pause and {"reason": pause.reason, "words": translate(pause.message)},
         "state": {"text": translate(guard_progress(service.context))} if is_waiting else None,
         "override": translate(SENTENCES[pause.reason if pause else "guard"]),
         "typed": typed,
         "newest": None if is_script else newest_own(visit.peer, decrypts=True),
-        "unheard": await read_unheard(service) if is_asking and not is_script else None,
+        # The computers that have not been heard from, and may have own messages that are missing
+        # here.
+        "unheard": await read_unheard(service) if needs_decision and not is_script else None,
         "comeback": comeback,
         "version": digest_of(comeback),
         "faces": comeback.faces if comeback else {},
@@ -91,7 +116,10 @@ async def publishing_page(
 
 
 async def show_progress(visit: OwnVisit) -> Answer:
-    """Show the page with what has come back, even once publishing is allowed. It has no twin."""
+    """Show the page with what has come back, even once publishing is allowed.
+
+    This path has no JSON twin, so no script asks for it.
+    """
     return await publishing_page(visit, is_script=False, is_returning=True)
 
 

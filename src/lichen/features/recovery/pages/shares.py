@@ -1,4 +1,18 @@
-"""The pages for shares: give and check them, ask for them, and help a friend."""
+"""The pages for shares: give and check them, ask for them, and help a friend.
+
+The secret key is split into *shares*, one for each of some friends, the *keepers*. Any
+``threshold`` shares of one *set* give the key back. There is a page for each situation:
+
+- ``PATH``: the owner gives a set, or starts a *drill*, in which keepers prove that they can open
+  their shares.
+- ``RECOVER``: somebody who has lost their key makes a request, and adds the keepers' answers. Both
+  stay in a file of the data folder (``RequestFile``).
+- ``HELP``: a keeper answers such a request.
+
+Requests and answers are texts that travel by any channel, and neither proves who wrote it. So the
+person reads six words of the request's hash to each keeper, and confirms the id that the answers
+give. See ``docs/guides/shares.md``.
+"""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -29,20 +43,22 @@ _FRIEND = "friend "
 """Starts the name of a friend's checkbox, since a form has one value for each name."""
 
 
-async def _read(visit: OwnVisit) -> Shares:
+async def _read_shares(visit: OwnVisit) -> Shares:
     return await read_shares(visit.service.context, visit.peer)
 
 
 async def card(visit: OwnVisit) -> GivenShares | None:
-    """Return the newest set, for the overview."""
-    return (await _read(visit)).given
+    """Return the newest set that the owner has given, or None, for the card on the overview."""
+    return (await _read_shares(visit)).given
 
 
 async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show who has the owner's shares, the form to give new ones, and those kept for others."""
-    shares = await _read(visit)
-    keepers = [each.id for each in shares.given.keepers] if shares.given else []
-    faces = await visit.peer.faces({*shares.friends, *keepers, *(k.owner for k in shares.kept)})
+    shares = await _read_shares(visit)
+    keepers = [keeper.id for keeper in shares.given.keepers] if shares.given else []
+    faces = await visit.peer.faces(
+        {*shares.friends, *keepers, *(kept.owner for kept in shares.kept)}
+    )
     data = {
         "shares": shares,
         "friends": sorted(shares.friends, key=lambda feed: (faces[feed].name or feed).casefold()),
@@ -70,16 +86,20 @@ async def act_on_shares(visit: OwnVisit) -> Answer:
 
 
 async def _give(visit: OwnVisit) -> None:
+    """Publish a new set of shares for the ticked friends. Raises ApiError."""
     form = visit.form
     keepers = [FeedId(name.removeprefix(_FRIEND)) for name in form if name.startswith(_FRIEND)]
+    # Anything but a small number gives None, for which ``choose_threshold`` takes a majority.
     wanted = {str(count): count for count in range(100)}.get(form.get("threshold", ""))
     async with visit.peer.lock("shares"):
-        shares = await _read(visit)
+        shares = await _read_shares(visit)
         threshold = choose_threshold(keepers, shares.friends, wanted)
         if "understood" not in form:
             raise ApiError("usage", N_("Tick the box to confirm."))
-        # A form that is sent twice gives one set.
-        if form.get("after", "") == (shares.given.keepers[0].share if shares.given else ""):
+        # A form that is sent twice gives one set. Its field ``after`` names the set that was the
+        # newest when it was shown, by its first share, and the lock makes the second one wait.
+        newest_share_id = shares.given.keepers[0].share if shares.given else ""
+        if form.get("after", "") == newest_share_id:
             await visit.peer.publish(
                 make_shares(visit.service.keyring.identity, keepers, threshold)
             )
@@ -87,10 +107,10 @@ async def _give(visit: OwnVisit) -> None:
 
 async def show_recover(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the own request and the answers so far."""
-    own = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
+    request_file = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
     data = {
-        "request": own.request,
-        "collected": await asyncio.to_thread(own.collected),
+        "request": request_file.request,
+        "collected": await asyncio.to_thread(request_file.collected),
         "texts": share_requests,
         "fault": error,
     }
@@ -100,28 +120,40 @@ async def show_recover(visit: OwnVisit, error: ApiError | None) -> Answer:
 async def act_on_recover(visit: OwnVisit) -> Answer:
     """Make or cancel the request, add an answer, or use the recovered key. Raises ApiError."""
     async with visit.peer.lock("share request"):
-        own = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
+        request_file = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
         match visit.form.get("act"):
             case "ask":
+                # The recovered key could not replace an identity that has messages here.
                 refuse_if_used(visit.service, replaces_guarded=True)
-                await asyncio.to_thread(own.open)
+                await asyncio.to_thread(request_file.open)
             case "cancel":
-                await asyncio.to_thread(own.erase)
+                await asyncio.to_thread(request_file.erase)
             case "add":
-                await asyncio.to_thread(own.add, visit.form.get("answer", ""))
+                await asyncio.to_thread(request_file.add, visit.form.get("answer", ""))
                 return Moved(f"{RECOVER}#answers")
             case "use":
-                for each in await asyncio.to_thread(own.collected):
-                    if each.identity and each.owner == visit.form.get("owner"):
-                        return ask_to_confirm(visit, each.identity)
+                # The answers are grouped by the id that they name. ``identity`` is set once they
+                # are enough.
+                for answers in await asyncio.to_thread(request_file.collected):
+                    if answers.identity and answers.owner == visit.form.get("owner"):
+                        return ask_to_confirm(visit, answers.identity)
     return Moved(RECOVER)
 
 
 async def help_friend(visit: OwnVisit) -> Answer:
-    """Read a request and show its words; once they were compared, show the answer."""
-    shares, form = await _read(visit), visit.form
-    kept = next((each for each in shares.kept if each.owner == form.get("owner")), None)
-    request = answer = error = None
+    """Show the step of answering a friend's request that the form has reached.
+
+    Without a form, it asks for the friend and the request. With those, it shows the request's six
+    words. Once the checkbox ``compared`` comes back with the same words, it shows the answer.
+    """
+    shares = await _read_shares(visit)
+    form = visit.form
+    kept = next(
+        (candidate for candidate in shares.kept if candidate.owner == form.get("owner")), None
+    )
+    request = None
+    answer = None
+    error = None
     try:
         if form and kept is None:
             raise ApiError("usage", N_("Choose who is asking."))  # noqa: TRY301 (shown like the rest)
@@ -137,7 +169,7 @@ async def help_friend(visit: OwnVisit) -> Answer:
         "request": request,
         "answer": answer,
         "texts": share_requests,
-        "faces": await visit.peer.faces(each.owner for each in shares.kept),
+        "faces": await visit.peer.faces(kept_shares.owner for kept_shares in shares.kept),
     }
     return shown_form(visit, "web/recovery/shares_help.html", data, error)
 

@@ -1,4 +1,9 @@
-"""The recovery words: shown on request as a printable sheet, and checked by asking for three."""
+"""The pages for the recovery words: a printable sheet, and a check that asks for three words.
+
+The 24 words are the secret key in another form, so whoever sees them can write as the owner. The
+check shows that the owner has written them down. Automatic backups wait for it, since the words are
+what opens them after a loss.
+"""
 
 from pathlib import Path
 
@@ -33,6 +38,8 @@ async def show_words(visit: OwnVisit) -> Answer:
 
 
 def _words_page(visit: OwnVisit, **data: object) -> Answer:
+    """Render the words' page. ``sheet`` in ``data`` has the words, or None to only explain."""
+    # A host is told that these words also open the accounts of the hosted members.
     data["host_warnings"] = host_warnings(visit.service.home)
     this_system = {"key_loss_warnings": key_loss_warnings()}
     return Shown("web/recovery/words.html", data, template_only=this_system)
@@ -40,9 +47,11 @@ def _words_page(visit: OwnVisit, **data: object) -> Answer:
 
 async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Ask for three words; after an error, for the same ones."""
-    asked = list(words.answers_in(visit.form))
-    places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
-    data = {"places": places, "fault": error}
+    asked_positions = list(words.answers_in(visit.form))
+    positions = (
+        asked_positions if len(asked_positions) == words.ASKED_COUNT else words.draw_places()
+    )
+    data = {"places": positions, "fault": error}
     return Shown("web/recovery/words_check.html", data, 400 if error else 200)
 
 
@@ -50,6 +59,7 @@ async def check_words(visit: OwnVisit) -> Answer:
     """Note that the owner has the words. Raises ApiError unless the three are right."""
     identity = visit.service.keyring.identity
     words.check_answers(identity, words.answers_in(visit.form))
+    # The setting holds the id, so that the check counts for no later identity of this folder.
     visit.service.store.local.set_setting(CHECKED, identity.id)
     return Moved("/recovery?checked")
 
