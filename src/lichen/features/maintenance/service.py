@@ -4,10 +4,10 @@ The work on the files is in ``store/maintenance``, as blocking iterators of prog
 runs those in threads, and turns them into the records of ``api.py``.
 
 The functions that take a ``Service`` are methods of an open peer, listed in ``METHODS``. ``check``,
-``back_up`` and ``restore`` need only a folder, so commands can use them without a peer
-(``client.py``). A peer checks and backs up *throttled*: it idles half the time, to leave room for
-its other work. It never repairs, since that replaces files which it has open. It *steps aside*
-instead: it closes the folder until ``lichen fsck --heal`` has released the repair lock.
+``back_up`` and ``restore`` need only a folder, so commands can use them without a peer. A peer
+checks and backs up *throttled*: it idles half the time, to leave room for its other work. It never
+repairs, since that replaces files which it has open. It *steps aside* instead: it closes the folder
+until ``lichen fsck --heal`` has released the repair lock.
 
 The *log* has all stored messages, and *views* are the tables that are built (*folded*) from it.
 """

@@ -57,7 +57,10 @@ FAILURES_MAX = 10
 _TEMPORARY_KINDS = ("local", "lan", "bt", "room-endpoint", "room-attendant")
 """The sources and types of addresses that do not last: on a Wi-Fi, by Bluetooth, or in a room."""
 _ANNOUNCED_SOURCES = ("pub", "stored")
-"""The sources of addresses that the old peer may have had from anybody's ``pub`` message."""
+"""The sources of addresses that the old peer may have had from anybody's ``pub`` message.
+
+ssb-gossip calls an address ``stored`` once it has reloaded it from its file, whatever its origin.
+"""
 
 
 class FolderImport:
@@ -86,8 +89,8 @@ class FolderImport:
                     async for _ in steps:
                         yield
                 finally:
-                    # Save the position even after an interruption, so that the next import resumes
-                    # there.
+                    # Also after an interruption, so that the next import resumes at this position.
+                    # Nothing is saved for a folder without the owner's key.
                     with suppress(StoreClosed):
                         await self._logs.save()
         if self._predecessor.differs_from and self.counts.read:
@@ -99,7 +102,8 @@ class FolderImport:
                     path=self._path,
                 )
             )
-        # ``only_new`` comes from ``lichen start``, which prints these warnings itself.
+        # ``only_new`` is for the import before a start. ``lichen start`` prints these warnings
+        # itself.
         if self._reads_all and (fork_warning := self._service.predecessors.fork_warning()):
             self._add_warning(fork_warning)
             if self._service.shell.is_guarded:
@@ -254,7 +258,8 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
         address = encode_address(target)
         failures = min(max(entry.failure or 0, 0), FAILURES_MAX)
         is_dialled = entry.autoconnect is not False
-        # ``FROM_ADDRESS`` counts as the owner's choice, whose peer may learn what the owner wants.
+        # ``FROM_ADDRESS`` means that the owner entered the address. Such a peer may learn which
+        # blobs are wanted here and who is in the owner's groups, which an announced one must not.
         source = FROM_IMPORT if entry.source in _ANNOUNCED_SOURCES else FROM_ADDRESS
         local.save_address(SavedAddress(address, target.key, is_dialled, failures, source))
         if entry.type == "room" and is_dialled:

@@ -66,7 +66,8 @@ REPLACE INTO votes SELECT content ->> '$.vote.link', author, content ->> '$.vote
     content ->> '$.vote.expression'
     FROM messages WHERE type = 'vote' AND json_type(content, '$.vote.link') = 'text' ORDER BY rowid;
 """
-# Only what people say about themselves counts. A value that is no text clears the field.
+# Only what people say about themselves counts. Null is ignored, and any other value that is no text
+# clears the field.
 _SET_PROFILE_FIELD = """
 INSERT INTO people(id, {field})
 SELECT author, iif(json_type(content, '$.{field}') = 'text', content ->> '{field}', NULL)

@@ -2,8 +2,8 @@
 
 The *log* has all stored messages. *Views* are tables that are built from it, so they can be rebuilt
 and need no backup. *Blobs* are stored files, which the output calls pictures. ``fsck`` and
-``backup`` must work on damaged data, so they use the clients of ``maintenance/client.py``, which do
-not open the folder as a store.
+``backup`` use the clients of ``maintenance/client.py``, which do not open the folder as a store,
+since that would need intact files.
 
 Each task is a stream of progress records that ends with its result. With ``--json``, every record
 is printed as a line, so the commands print no result of their own. Restores, automatic backups and
@@ -195,7 +195,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
         _show_report(out, report)
         if healed is not None:
             _show_healed(out, healed)
-        # It is ``UNSET`` if no peer had to pause.
+        # ``is_peer_back`` is ``UNSET`` if no peer had to pause.
         if checked.is_peer_back is True:
             out.info(_("The peer is running again."))
         elif checked.is_peer_back is False:

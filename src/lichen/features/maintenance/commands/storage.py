@@ -1,7 +1,7 @@
 """``storage`` and ``compact``: disk use per feed, the limit per feed, and compaction.
 
-Removing a feed leaves unused space inside the databases. ``storage`` reports that space, and
-``compact`` gives it back to the disk.
+Removing a feed leaves unused space inside the databases. ``storage`` reports how much the log has,
+and ``compact`` gives the space back to the disk.
 """
 
 import click

@@ -72,7 +72,7 @@ async def import_command(
         path if path == _STDIN else Path(absolute_path(path, must_exist=not path.is_dir()))
         for path in files
     ]
-    # Read before ``prepare_import``, whose session names its folder even if the user did not.
+    # Taken now: the session from ``prepare_import`` has a ``--home`` even if the user gave none.
     named_home = session.named_home
     for folder in filter(Path.is_dir, paths):
         from lichen.features.migration.commands.ssb_folder import prepare_import  # noqa: PLC0415 (slow)
@@ -250,8 +250,7 @@ class _ProgressMeter:
             self._out.progress(self._progress_text(report, earlier_count + report.read))
 
     def _progress_text(self, report: api.ImportReport, read: int) -> str:
-        # It is counted only once the reading is over, so the import waits for the audit, or has
-        # ended.
+        # ``unaudited`` is 0 until the reading is over. After that, only the audit makes progress.
         if report.unaudited:
             return _unaudited_text(report.unaudited)
         rate = WORDS.number(round(read / self.elapsed_s))

@@ -104,7 +104,8 @@ def warn_at_start(out: Output, service: Service) -> None:
     """Print the warnings for a user who migrates from ssb-server, once the peer runs."""
     served = service.settings.ssb_folder
     home = service.home
-    # It is set while an imported folder has an old log, and Lichen has not published yet.
+    # There is such a warning while an imported folder has an old log, and Lichen has not published
+    # since the import.
     fork_warning = service.predecessors.fork_warning()
     # The owner has moved to a new identity during this run, and the folder still has the old key.
     if served and owner_of(Path(served)) in service.keyring.earlier:

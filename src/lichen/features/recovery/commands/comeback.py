@@ -162,10 +162,10 @@ async def confirm_identity(
 async def take_identity(
     session: Session, arrival: comeback.Arrival, *, replaces_guarded: bool = False
 ) -> None:
-    """Give the data folder the arriving identity and its backup, if a peer runs or not.
+    """Give the data folder the arriving identity and its backup, whether or not a peer runs.
 
-    Raises ApiError if the present identity has a message here. A guarded one may have messages that
-    have not come back yet, so it is replaced only with ``replaces_guarded``.
+    Raises ApiError rather than replace an identity that has a message here. A guarded one may have
+    messages that have not come back yet, so it is replaced only with ``replaces_guarded``.
     """
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
         show_progress,

@@ -92,7 +92,8 @@ def format_circles(
             circle, names.name(successor) if successor else "", is_chosen=bool(heir)
         )
         lines.append(f"  {_title(circle)}: {' '.join(map(WORDS.translate, fate))}")
-        # The Lichen of these members may not show a steward who asks to join through a poster.
+        # People ask to join through a circle's printed poster. The members in ``without_posters``
+        # may run a Lichen that would not show them those requests once they are the steward.
         possible_heirs = [heir] if heir else circle.candidates
         if {*circle.without_posters}.intersection(possible_heirs):
             lines.append(f"    {WORDS.translate(texts.OLD_HEIR)}")

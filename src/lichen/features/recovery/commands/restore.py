@@ -7,7 +7,8 @@ which are also the key. Of several backups, the *best* is the one with most of t
 There are two kinds of target. An empty data folder is filled directly, by this process. A folder
 with an *unused* identity, one that has no message there, may have a running peer. So the backup
 goes through the method ``ImportIdentity``, after which the peer restarts as the backup's identity.
-The unused key is kept in a file. Any other data folder is refused.
+Only if that identity's key is not at hand does this process restore it (``KeylessRestore``). The
+unused key is kept in a file. Any other data folder is refused.
 """
 
 from pathlib import Path

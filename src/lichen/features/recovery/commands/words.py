@@ -188,7 +188,7 @@ def reading_words(session: Session, file: Path | None) -> Iterator[None]:
     It refuses words that were given in place of the file's name, and adds suggestions to an error
     about a typo.
     """
-    # ``WALLET_COUNTS`` are the shorter lengths of such phrases, from 12 words on.
+    # A name of 12 words or more is taken for recovery words: a crypto wallet's can be that few.
     is_phrase = file and len(words.split_words(file.name)) >= min(words.WALLET_COUNTS)
     if is_phrase and not os.path.exists(str(file)):  # noqa: PTH110 (never raises)
         raise usage_error(

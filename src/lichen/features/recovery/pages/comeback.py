@@ -74,7 +74,7 @@ class _Pending:
         return self.task is not None and not self.task.done()
 
     def keep(self, arrival: comeback.Arrival | None) -> None:
-        """Hold a key for ``KEPT_S_MAX`` in place of the previous one. None only forgets that."""
+        """Forget the previous key, and hold ``arrival``, unless it is None, for ``KEPT_S_MAX``."""
         if self._expiry is not None:
             self._expiry.cancel()
         self.arrival = arrival

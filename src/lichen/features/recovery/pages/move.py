@@ -42,7 +42,7 @@ DONE = f"{PATH}/done"
 _WITHOUT = "without-"
 """With an entry's id, the name of the checkbox that leaves the entry out."""
 _HEIR = "heir-"
-"""With a circle's id, the name of the field for its new steward. Any other value keeps it."""
+"""With a circle's id, the name of the field for its heir. Only a feed id hands the circle over."""
 _REPOSITORY = "repository-"
 """With a repository's id, the name of the field that is "on" to hand it over, or "stay"."""
 

@@ -41,7 +41,10 @@ class Comeback(msgspec.Struct, frozen=True):
     rooms: tuple[tuple[FeedId, str], ...]
     """The joined rooms, each with its name."""
     is_hidden: bool
-    """This peer only listens on the local network. False with a proxy, which enforces that."""
+    """This peer does not announce itself on the local network, so the page offers that.
+
+    False with a proxy, with which the peer cannot announce itself.
+    """
     faces: dict[FeedId, Face]
     is_behind: bool
     """A peer reports own messages that are not here."""
