@@ -429,6 +429,17 @@ def test_export_to_standard_output(lichen: Lichen, client: Any) -> None:
     assert lichen("export").lines == [item(FIRST), item(SECOND)]
 
 
+def test_export_takes_a_dash_for_standard_output(
+    lichen: Lichen, client: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    client.answers["createLogStream"] = [item(FIRST)]
+    assert lichen("export", "-").code == Exit.DONE
+    assert not (tmp_path / "-").exists()
+    assert lichen("export", "-").lines == [item(FIRST)]
+    assert lichen("export", "--sqlite", "-").code == Exit.USAGE
+
+
 def test_export_leaves_out_what_only_this_machine_knows(
     lichen: Lichen, client: Any, tmp_path: Path
 ) -> None:

@@ -43,8 +43,10 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
     Without FILE, they are written to standard output. If the name ends in .gz, the file is
     compressed. The file appears when it is complete. lichen import and other programs can read it.
     """
+    if file == Path("-"):  # standard output
+        file = None
     # SQLite writes to a file by its name, so the output can be neither piped nor compressed.
-    if sqlite and (file is None or file == Path("-") or file.suffix == ".gz"):
+    if sqlite and (file is None or file.suffix == ".gz"):
         raise usage_error(
             _("--sqlite needs the name of a file that does not end in .gz."),
             "lichen export --sqlite public.db",
