@@ -1,4 +1,8 @@
-"""Keeping an identity: recovery words, automatic backups, shares, and moving to a new key."""
+"""Keeping an identity: recovery words, automatic backups, shares, and moving to a new key.
+
+This module only declares the feature; ``Feature`` explains each field. ``later`` imports a module
+when it is first used, so that a peer or command starts without loading them all.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Check, Feature

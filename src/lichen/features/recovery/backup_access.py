@@ -1,8 +1,11 @@
-"""Backups that this user has no permission to read. Everything blocks.
+"""Backups that this user of the operating system has no permission to read. Everything blocks.
 
 A backup is private to the user who made it, and another computer has other users. The search for
 backups skips what it cannot read, so without these checks a backup would seem to be absent,
-damaged, or that of another identity.
+damaged, or that of another identity. ``comeback.py`` runs them when it chooses a backup to restore.
+
+An automatic backup is a folder named ``lichen-DATE-…``. It lies beside the *marker* file
+(``MARKER_FILE``), by which Lichen recognises its backup folder.
 """
 
 import os
@@ -19,7 +22,7 @@ from lichen.system.permissions import user_id
 from lichen.words import N_
 
 _PREFIX = "lichen"
-"""How the names begin that Lichen gives to what it writes on a backup disk."""
+"""The start of each name that Lichen gives to a file or folder in a backup folder."""
 
 
 def refuse_unreadable(*folders: Path) -> None:
@@ -35,24 +38,34 @@ def refuse_unreadable(*folders: Path) -> None:
 
 
 def refuse_unsearchable(folder: Path) -> None:
-    """Raise ``BackupRefused`` if permissions can be the reason why no backup was found."""
+    """Raise ``BackupRefused`` if permissions can be the reason why no backup was found.
+
+    Inside ``folder``, only Lichen's own names are checked: the manifest, if the folder is itself a
+    backup, and whatever begins with ``_PREFIX``.
+    """
     if _is_denied(folder):
-        # The first one that cannot be entered hides the ones below it.
-        closed = (each for each in reversed(folder.parents) if not os.access(each, os.X_OK))
-        raise _not_permitted(next(closed, folder))
+        # Name the outermost folder that cannot be entered, since it hides those below it.
+        closed_parents = (
+            parent for parent in reversed(folder.parents) if not os.access(parent, os.X_OK)
+        )
+        raise _not_permitted(next(closed_parents, folder))
     with suppress(OSError):
         refuse_unreadable(folder / MANIFEST_FILE, *sorted(folder.glob(f"{_PREFIX}*")))
 
 
 def unreadable_backups(folder: Path) -> list[Candidate]:
-    """Return the backups in a folder that may not be opened. They can be anybody's."""
+    """Return the automatic backups in a folder that this user may not open.
+
+    They can be anybody's. Their date is that of their folder, since their content cannot be read.
+    """
     with suppress(OSError):
         denied = filter(_is_denied, sorted(folder.glob(f"{_PREFIX}-[0-9]*")))
-        return [Candidate(each, each.stat().st_mtime * 1000) for each in denied]
+        return [Candidate(backup, backup.stat().st_mtime * 1000) for backup in denied]
     return []
 
 
 def _is_denied(path: Path) -> bool:
+    """Return whether opening a path fails for lack of permission; False if it is missing."""
     try:
         if stat.S_ISDIR(mode := path.stat().st_mode):
             os.scandir(path).close()
@@ -64,6 +77,7 @@ def _is_denied(path: Path) -> bool:
 
 
 def _not_permitted(path: Path) -> BackupRefused:
+    """Return the error for an unreadable path, if possible with a command that mends it."""
     error = no_permission(path)
     hint = error.hint
     if command := _chown_command(path):
@@ -72,12 +86,21 @@ def _not_permitted(path: Path) -> BackupRefused:
 
 
 def _chown_command(path: Path) -> str:
-    """Return the command for automatic backups, or "". It leaves the disk's other files alone."""
+    """Return the command that gives this user the automatic backups that contain ``path``.
+
+    It leaves the disk's other files alone. The result is "" on PowerShell, and for a path that is
+    not in one of Lichen's entries beside a marker.
+    """
     if shell.IS_POWERSHELL:
         return ""
-    for each in (path, *path.parents):
-        if each.name.startswith(f"{_PREFIX}-") and os.path.lexists(each.with_name(MARKER_FILE)):
-            if each.parent.name == _PREFIX:
-                return shell.join(["chown", "-R", user_id(), str(each.parent)])
-            return shell.join(["chown", "-R", user_id(), str(each.parent / _PREFIX)]) + "-*"
+    for ancestor in (path, *path.parents):
+        if ancestor.name.startswith(f"{_PREFIX}-") and os.path.lexists(
+            ancestor.with_name(MARKER_FILE)
+        ):
+            # A backup folder named "lichen" is taken as a whole. In any other, such as the top of a
+            # disk, only Lichen's entries are.
+            if ancestor.parent.name == _PREFIX:
+                return shell.join(["chown", "-R", user_id(), str(ancestor.parent)])
+            # The "*" is added after quoting, so that the shell expands it.
+            return shell.join(["chown", "-R", user_id(), str(ancestor.parent / _PREFIX)]) + "-*"
     return ""

@@ -1,6 +1,11 @@
 """The failure of a host's backups, which every report shows and of which the owner is notified.
 
-Members' keys exist only on the host and in its backups, so there an absent disk is never normal.
+A *host* is a peer whose computer also runs the peers of hosted members. Their keys exist only on
+the host and in its backups, so there an absent disk is never normal.
+
+``BackupFailure.current`` turns the state of ``Backups`` into a failure that lasts until the backups
+work again. ``backup_status.py`` reports it. Hosting runs ``BackupFailure.watch``, which shows it as
+an *alert*: an item on the page Activity, about which the owner gets a notification.
 """
 
 import asyncio
@@ -21,8 +26,9 @@ from lichen.words import N_
 BACKUPS_PATH = "/recovery/backups"
 NOT_BACKED_UP = N_("Your members are not being backed up.")
 SETTING = "backup-failure"
-"""The last ``_Failure``, so that a restart does not notify again."""
+"""The setting with the last ``_Failure``, so that a restart does not notify again."""
 ALERT = "backups"
+"""The name of the alert, and the start of its item's id."""
 CHECK_S = 2.0
 """The pause between two checks. They read no disk but the peer's own."""
 SETTLED_S = 60.0
@@ -30,13 +36,15 @@ SETTLED_S = 60.0
 
 
 class _Failure(msgspec.Struct, frozen=True):
-    """When the owner was last notified, and of which kinds since the backups last worked.
-
-    A kind is a disk with the slug of its error. Each notifies once, even if they alternate.
-    """
+    """The failures of which the owner has been notified since the backups last worked."""
 
     since_s: float = 0
+    """The Unix time at which the newest kind first occurred."""
     kinds: tuple[str, ...] = ()
+    """Each is "MARKER SLUG": the random text that identifies a backup folder, and an error's code.
+
+    A kind notifies once, even if several alternate.
+    """
 
 
 class BackupFailure(Part):
@@ -45,21 +53,29 @@ class BackupFailure(Part):
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._service = service
-        self._last: ApiError | None = None
+        self._last_problem: ApiError | None = None
 
     def current(self) -> ApiError | None:
-        """Return why the disk does not work; None if it does, or if the peer is no host."""
+        """Return why the backups fail; None if they work or are off, or if the peer is no host.
+
+        An ``obstacle``, such as unchecked recovery words, stops backups on purpose, and is no
+        failure.
+        """
         backups = Backups.of(self._service)
         status = backups.status()
-        if not (status.folder and self._context.home.is_host) or backups.obstacle():
-            self._last = None
-        elif status.problem or status.progress is None:  # a new attempt proves nothing yet
-            self._last = status.problem
-        return self._last
+        is_host_with_backups = status.folder and self._context.home.is_host
+        if not is_host_with_backups or backups.obstacle():
+            self._last_problem = None
+        # While a backup runs, the status omits the previous one's error. A new attempt proves
+        # nothing yet, so that error is kept until the attempt ends.
+        elif status.problem or status.progress is None:
+            self._last_problem = status.problem
+        return self._last_problem
 
     async def watch(self) -> None:
         """Keep an alert up for as long as the backups fail. It runs until cancelled."""
         local = self._context.store.local
+        # Starting from now, a failure that an earlier run saved is also kept for ``SETTLED_S``.
         failed_s = since_boot_s()
         while True:
             alert = None
@@ -72,11 +88,14 @@ class BackupFailure(Part):
             await asyncio.sleep(CHECK_S)
 
     def _began_s(self, error: ApiError) -> float:
-        """Return when a failure began, which is now if it is of a new kind."""
+        """Return the Unix time of the alert.
+
+        An error of a new kind sets it to now, and is saved.
+        """
         local = self._context.store.local
         try:
             failure = msgspec.convert(local.setting(SETTING), _Failure)
-        except msgspec.ValidationError:
+        except msgspec.ValidationError:  # also if no failure is saved
             failure = _Failure()
         schedule = Backups.of(self._service).schedule
         kind = f"{schedule.marker if schedule else ''} {error.slug}"
@@ -86,13 +105,14 @@ class BackupFailure(Part):
         return failure.since_s
 
     def _alert(self, since_s: float) -> ActivityItem:
-        """Return the item for Activity, which is the same throughout one failure."""
-        own = self._context.keyring.id
-        first = self._context.store.log.at(own, 1)
+        """Return the item for Activity. Its id changes with ``since_s``, which notifies anew."""
+        own_id = self._context.keyring.id
+        # An item names a message, but an alert is about none. The first own one stands in.
+        first_message = self._context.store.log.at(own_id, 1)
         return ActivityItem(
             id=f"{ALERT} {since_s}",
-            message=first.key if first else MsgId(""),
-            author=own,
+            message=first_message.key if first_message else MsgId(""),
+            author=own_id,
             sentence=NOT_BACKED_UP,
             text=Backups.of(self._service).status().folder,
             path=BACKUPS_PATH,

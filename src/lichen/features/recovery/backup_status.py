@@ -1,4 +1,9 @@
-"""The state of automatic backups, for ``lichen.backups``, ``status`` and ``lichen doctor``."""
+"""The state of automatic backups, for ``lichen.backups``, ``status`` and ``lichen doctor``.
+
+It combines the status of ``Backups`` with that of ``BackupFailure``, which only a host has: a peer
+that keeps the keys of hosted members. A host's failure lasts while a new attempt runs, and is
+graver than other problems, since those keys exist nowhere else.
+"""
 
 from collections.abc import Iterator
 
@@ -14,7 +19,7 @@ from lichen.words import N_, Phrase, moment_at
 
 
 def backup_status(service: Service) -> BackupStatus:
-    """Return the result of ``lichen.backups``."""
+    """Return the result of the API method ``lichen.backups``."""
     status = Backups.of(service).status()
     problem = BackupFailure.of(service).current() or status.problem
     return BackupStatus(
@@ -30,34 +35,36 @@ def backup_status(service: Service) -> BackupStatus:
 
 
 def status_members(service: Service) -> dict[str, BackupStatus]:
-    """Return this feature's part of ``status``."""
+    """Return the members that this feature adds to the result of the API method ``status``."""
     return {"backups": backup_status(service)}
 
 
 def _problem_of(error: ApiError) -> BackupProblem:
+    """Return an error as the API reports it: in English, and as phrases to translate."""
     phrases = Phrases.of(error.message, error.hint)
     return BackupProblem(str(error.message), str(error.hint), phrases)
 
 
 def findings(service: Service) -> Iterator[Finding]:
-    """Yield the state for ``lichen doctor``, unless automatic backups are off."""
+    """Yield the one finding for ``lichen doctor``; none if automatic backups are off."""
     status = Backups.of(service).status()
     if not status.folder:
         return
-    words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
+    summary = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
     if failure := BackupFailure.of(service).current():
-        yield Finding("backups", "fail", words, _joined(failure.message, failure.hint))
+        yield Finding("backups", "fail", summary, _joined(failure.message, failure.hint))
         return
     if not status.needs_attention:
-        yield Finding("backups", "ok", words)
+        yield Finding("backups", "ok", summary)
         return
     remedy = N_("To make one now: lichen identity backups now")
     if status.problem is not None:
         remedy = _joined(status.problem.message, status.problem.hint)
-    yield Finding(
-        "backups", "warn", _joined(OVERDUE, words) if status.is_overdue else words, remedy
-    )
+    if status.is_overdue:
+        summary = _joined(OVERDUE, summary)
+    yield Finding("backups", "warn", summary, remedy)
 
 
 def _joined(first: str, second: str) -> Phrase:
+    """Join two phrases so that each is still translated. ``second`` may be empty."""
     return Phrase("{first} {second}" if second else "{first}", {"first": first, "second": second})

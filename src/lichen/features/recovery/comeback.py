@@ -1,6 +1,16 @@
-"""Taking in an existing identity, from its words, its secret file or a backup.
+"""Taking in an existing identity, from its recovery words, its secret file or a backup.
 
-Making an ``Arrival`` only reads, so that the owner sees whose it is before ``take_in`` uses it.
+The pages, commands and API methods for coming back on a new computer all take these steps:
+
+1. ``read_key_file`` or ``parse_key_file`` makes an ``Arrival`` from a key.
+2. ``add_backup`` adds the best backup in a folder, if the owner has named one.
+3. ``take_in`` restores that backup, and restarts the peer as the identity (``handover.py``).
+
+The first two only read, so that the owner sees whose identity it is before anything changes.
+
+An *encrypted* backup is an automatic one, which only the identity's key opens. A *plain* one is not
+encrypted, and may include the secret file. A *host* runs the peers of hosted members, and its
+backup folder has their backups too.
 """
 
 import asyncio
@@ -45,6 +55,7 @@ if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
 KEY_BYTES_MAX = 64 * 1024
+"""How much of a file with a key or words is read."""
 _ZIP_START = b"PK\3\4"
 SEVERAL_IDENTITIES = N_(
     "This folder has backups of several identities. Give your recovery words, or choose one backup."
@@ -58,13 +69,18 @@ class Arrival(msgspec.Struct, frozen=True):
     has_words: bool = False
     """The owner has typed its words, so they need no further check."""
     backup: Path | None = None
+    """The folder of the chosen backup; None if the identity comes without one."""
     created_ms: float = 0
+    """The date of that backup."""
     candidates: tuple[Candidate, ...] = ()
-    """All backups that were considered, with the chosen one first."""
+    """The backups that were considered: the chosen one first, and unreadable ones last."""
 
 
 class KeyNeeded(ApiError):  # noqa: N818 (the name states the problem)
-    """A backup is encrypted, has no secret, or lies among those of other identities."""
+    """The owner must give their words or secret file, since the backups do not supply the key.
+
+    They are encrypted, have no secret file, or belong to several identities.
+    """
 
     def __init__(self, message: str = "") -> None:
         message = message or N_("This backup needs your recovery words or your secret file.")
@@ -83,17 +99,20 @@ def read_key_file(path: Path) -> Arrival:
 
 
 def parse_key_file(data: bytes, name: str) -> Arrival:
-    """Like ``read_key_file``, for the content of a file."""
+    """Like ``read_key_file``, for the content of a file. ``name`` appears in errors."""
     if data.startswith(_ZIP_START):
         raise still_packed(name)
     data = data[:KEY_BYTES_MAX]
     try:
         return Arrival(parse_secret_file(data))
     except SecretError as error:
+        # It may be a file with words. If their number is nowhere near, the error about a secret
+        # file is reported. Otherwise ``read_words`` reads them, or says what is wrong with them.
         text = data.replace(b"\0", b"").decode("latin-1")  # enough of UTF-16 to count words
-        is_secret = text.startswith("#") or '"private"' in text  # its comment has many words
-        count = 0 if is_secret else len(words.split_words(text))
-        if not min(words.WALLET_COUNTS) <= count <= 4 * words.COUNT:
+        # The comment in a damaged secret file has enough words to pass for recovery words.
+        looks_like_secret = text.startswith("#") or '"private"' in text
+        word_count = 0 if looks_like_secret else len(words.split_words(text))
+        if not min(words.WALLET_COUNTS) <= word_count <= 4 * words.COUNT:
             reason = phrase_of(str(error))
             message = N_("{path} is not a secret file: {words}", path=name, words=reason)
             raise ApiError("wrong-key", message, _secret_hint()) from error
@@ -105,10 +124,11 @@ def _secret_hint() -> str:
 
 
 def add_backup(key: Arrival | None, folder: Path) -> Arrival:
-    """Add an identity's best backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
+    """Return ``key`` with its best backup, which is ``folder`` or lies in it. Blocks.
 
-    A host's folder has the backups of its members, too. Without a key, a backup's secret file is
-    used if all backups are of that identity.
+    The best is the one with most of the identity's own messages. If ``key`` is None, the newest
+    secret file in the plain backups is used, provided that all backups are of that identity.
+    Otherwise this raises ``KeyNeeded``. Other problems raise other kinds of ApiError.
     """
     refuse_archive(folder)
     folder = find_marked(folder)
@@ -116,6 +136,7 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
     if not (encrypted or plain or has_hosted_backups(folder)):
+        # Look for a more helpful error first: a damaged backup, or a download that is still packed.
         if has_manifest(folder):
             with store_errors():
                 read_manifest(folder)  # raises what is wrong with it
@@ -125,28 +146,32 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         hint = N_("Choose the folder of a backup, or the one that contains your backups.")
         raise ApiError("not-found", N_("There is no backup in {path}.", path=folder), hint)
     if key is None:
-        with_secret = [(each.created_ms, path) for path, each in plain.items() if each.has_secret]
+        with_secret = [
+            (manifest.created_ms, path) for path, manifest in plain.items() if manifest.has_secret
+        ]
         if not with_secret:
             raise KeyNeeded
-        key = read_key_file(max(with_secret)[1] / SECRET_FILE)
-        is_shared = any(
-            each.is_readable and not each.belongs_to(key.identity) for each in encrypted
+        _, newest_path = max(with_secret)
+        key = read_key_file(newest_path / SECRET_FILE)
+        has_foreign_encrypted = any(
+            backup.is_readable and not backup.belongs_to(key.identity) for backup in encrypted
         )
-        if is_shared or len({each.feed for each in plain.values()}) > 1:
+        if has_foreign_encrypted or len({manifest.feed for manifest in plain.values()}) > 1:
             raise KeyNeeded(SEVERAL_IDENTITIES)
     own_plain = [
-        Candidate(path, each.created_ms, each.own_sequence, each.messages)
-        for path, each in plain.items()
-        if each.feed == key.identity.id and LOG_FILE in each.files  # a room's has none
+        Candidate(path, manifest.created_ms, manifest.own_sequence, manifest.messages)
+        for path, manifest in plain.items()
+        if manifest.feed == key.identity.id and LOG_FILE in manifest.files  # a room's has no log
     ]
     if hosted := find_hosted_backups(folder, key.identity):
-        # A damaged backup beside them is probably the host's.
-        encrypted = [*hosted, *(each for each in encrypted if each.is_readable)]
+        # The ranking takes a backup with an unreadable header for a possible one of this identity.
+        # Beside a member's backups, it is probably the host's.
+        encrypted = [*hosted, *(backup for backup in encrypted if backup.is_readable)]
     # Other people's backups on a shared stick must not stop the restore, so these are only listed.
     denied = backup_access.unreadable_backups(folder)
     ranked = rank_backups(encrypted, key.identity, [*own_plain, *denied])
-    own = [each for each in ranked if each not in denied]
-    if not own:
+    own_backups = [candidate for candidate in ranked if candidate not in denied]
+    if not own_backups:
         with store_errors():
             backup_access.refuse_unsearchable(folder)
         raise ApiError(
@@ -154,20 +179,33 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
             N_("No backup in {path} belongs to {id}.", path=folder, id=key.identity.id),
             N_("The words or the secret file may be those of another identity."),
         )
+    best = own_backups[0]
     with store_errors():
-        backup_access.refuse_unreadable(own[0].path)
-    return Arrival(key.identity, key.has_words, own[0].path, own[0].created_ms, (*own, *denied))
+        backup_access.refuse_unreadable(best.path)
+    return Arrival(
+        key.identity,
+        has_words=key.has_words,
+        backup=best.path,
+        created_ms=best.created_ms,
+        candidates=(*own_backups, *denied),
+    )
 
 
 def refuse_closed_folder(folder: Path) -> None:
-    """Raise ApiError if permissions hide all backups in a folder. It needs no key. Blocks."""
+    """Raise ApiError if permissions hide all backups in a folder. Blocks.
+
+    It needs no key, so a command can call it before it asks for the words.
+    """
     if not (find_backups(folder) or find_plain_backups(folder)):
         with store_errors():
             backup_access.refuse_unsearchable(folder)
 
 
 def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
-    """Return the restore of a plain or encrypted backup into an empty folder."""
+    """Prepare the restore of a plain or encrypted backup into the empty ``directory``.
+
+    Nothing is written until it is run. Its last step restores a host's members.
+    """
     is_plain = backup in find_plain_backups(backup)
     work = Restore(backup, directory) if is_plain else EncryptedRestore(backup, directory, identity)
     work.restore_members = partial(restore_parts, identity=identity)
@@ -179,7 +217,9 @@ async def take_in(
 ) -> AsyncGenerator[Progress]:
     """Restore the backup if there is one, and restart as the identity. Raises ApiError.
 
-    It replaces any identity of which no message is here, even one that still waits for its feed.
+    It yields the progress of the restore, and passes the finished restore to ``on_restored``. It
+    replaces any identity of which no message is here, even a *guarded* one, which still waits for
+    its feed to come back from other peers.
     """
     identity = arrival.identity
     backup = arrival.backup
@@ -190,6 +230,7 @@ async def take_in(
     async with service.lock(RESTORING):
         service.gate.refuse_if_handing_over()
         refuse_server(service.home)
+        # ``hand_over`` checks this again. Checking now spares a long restore that would be refused.
         refuse_if_used(service, replaces_guarded=True)
         folder = await asyncio.to_thread(incoming_folder, service.home)
         try:
@@ -202,6 +243,8 @@ async def take_in(
                 service,
                 identity,
                 has_backup=True,
+                # After a planned move of a host, the old computer has stopped signing, so the
+                # backup lacks no own message.
                 is_complete=work.members is not None and work.members.can_publish,
                 replaces_guarded=True,
                 settings=settings,

@@ -1,6 +1,13 @@
 """Replacing the identity of an open peer: stage the change, then restart.
 
-Everything in a peer's memory belongs to one key, so the change is made between two runs.
+Everything in a peer's memory belongs to one key, so the change is made between two runs. To *stage*
+it is to write the new secret and settings into the folder ``INCOMING_FOLDER``, ending with one file
+that commits them. Whoever opens the data folder next carries the change out
+(``store/handover.py``), even after a crash.
+
+``comeback.py`` uses this for an existing key, and ``move.py`` for a new one. An existing key may
+have signed messages elsewhere, and publishing without them would fork its feed. So it starts
+*guarded*: it cannot publish until other peers have been asked for that feed.
 """
 
 import asyncio
@@ -42,7 +49,10 @@ RESTORING = "restoring"
 
 
 def incoming_folder(home: Home) -> Path:
-    """Return the empty folder into which a backup is restored before ``hand_over``."""
+    """Return the folder into which to restore a backup before ``hand_over``.
+
+    What an earlier attempt has left there is deleted.
+    """
     discard_incoming(home.directory)
     return home.directory / INCOMING_FOLDER
 
@@ -53,9 +63,12 @@ def unused_secret_name(feed: FeedId) -> str:
 
 
 def refuse_if_used(service: "Service", *, replaces_guarded: bool = False) -> None:
-    """Raise ApiError if the identity has published, or may have: it still waits for its feed."""
-    is_unknown = service.shell.is_guarded and not replaces_guarded
-    if is_unknown or service.store.log.received(service.keyring.id):
+    """Raise ApiError if the identity has published, or may have, because it is guarded.
+
+    With ``replaces_guarded``, only messages that are stored here count.
+    """
+    may_have_published = service.shell.is_guarded and not replaces_guarded
+    if may_have_published or service.store.log.received(service.keyring.id):
         raise identity_exists(service.home)
 
 
@@ -69,44 +82,56 @@ async def hand_over(
     replaces_guarded: bool = False,
     settings: Mapping[str, JsonValue] = {},
 ) -> None:
-    """Make ``identity`` the owner of the data folder from the next start. Raises ApiError.
+    """Make ``identity`` the owner of the data folder, and restart the peer. Raises ApiError.
 
-    An existing key only replaces an unused one, whose secret file is kept, and it cannot publish
-    until peers were asked for its feed. A key that ``is_new`` replaces any. ``has_backup`` says
-    that its backup was restored into ``incoming_folder``, and ``is_complete`` that no later
-    message can exist.
+    An existing key replaces only an identity that passes ``refuse_if_used``, whose secret file is
+    kept under another name. The options are:
+
+        is_new       the key was just made for a move. It replaces any identity, whose secret file
+                     is deleted, and is not guarded
+        has_backup   a backup was restored into ``incoming_folder``; the caller holds ``RESTORING``
+        is_complete  no own message can be newer than that backup, so no guard is needed
+        settings     written to local.db with the change; None deletes a setting
     """
     service.gate.refuse_if_handing_over()
     if service.lock(RESTORING).locked() and not has_backup:
         raise ApiError("refused", N_("A backup is being restored."))
     local = service.store.local
-    own = service.keyring.id
+    own_id = service.keyring.id
     # A browser stays signed in, even if a backup replaces local.db.
-    changed = {
+    changed_settings = {
         SESSIONS_SETTING: local.setting(SESSIONS_SETTING),
-        COOKIE_SETTING: local.setting(COOKIE_SETTING) or own,
+        COOKIE_SETTING: local.setting(COOKIE_SETTING) or own_id,
         NEW_IDENTITY: None,
         **settings,
     }
-    unused = unused_secret_name(own)
-    is_in_doubt = identity.id != own or has_backup or service.shell.is_guarded
+    if is_new:
+        # The record that tells a copied data folder, and the abandoned branches of a fork, concern
+        # the old feed.
+        changed_settings |= {origin.SETTING: None, ABANDONED: None}
+    unused_name = unused_secret_name(own_id)
+    # Taking in the present key again, without a backup, does not put its feed in doubt.
+    may_lack_messages = identity.id != own_id or has_backup or service.shell.is_guarded
     handover = Handover(
         identity.id,
-        is_guarded=is_in_doubt and not (is_new or is_complete),
-        old_secret=None if is_new or identity.id == own else unused,
-        settings={**changed, origin.SETTING: None, ABANDONED: None} if is_new else changed,
+        is_guarded=may_lack_messages and not (is_new or is_complete),
+        old_secret=None if is_new or identity.id == own_id else unused_name,
+        settings=changed_settings,
     )
 
     async def commit() -> None:
         try:
             with store_errors():
+                # A message that is still being written would make the identity a used one.
                 await asyncio.to_thread(service.store.wait_published)
                 if not is_new:
                     refuse_if_used(service, replaces_guarded=replaces_guarded)
+                # A backup that an earlier attempt left there would be taken in with this change.
                 if not has_backup:
                     await asyncio.to_thread(discard_incoming, service.home.directory)
                 await asyncio.to_thread(_stage, service.home.directory, handover, identity)
         finally:
+            # The disk decides: staging may have failed after the committing file was written.
             service.gate.is_handing_over = is_staged(service.home.directory)
             if service.gate.is_handing_over:
                 # Answer first: closing the peer ends the caller's connection.
@@ -114,14 +139,16 @@ async def hand_over(
             else:
                 await asyncio.to_thread(discard_incoming, service.home.directory)
 
+    # From here on, the gate refuses to sign with the old key.
     service.gate.is_handing_over = True
-    await finish(commit())
+    await finish(commit())  # it runs to its end even if the caller is cancelled
 
 
 def _stage(directory: Path, handover: Handover, identity: Identity) -> None:
-    theirs = read_binding(directory / INCOMING_FOLDER)
-    ours = read_binding(directory)
-    if theirs is not None and ours is not None:
-        refuse_other(directory, ours, theirs)
+    """Commit the change on disk, unless its backup is of another Scuttlebutt network. Blocks."""
+    backup_network = read_binding(directory / INCOMING_FOLDER)
+    own_network = read_binding(directory)
+    if backup_network is not None and own_network is not None:
+        refuse_other(directory, own_network, backup_network)
     with copying_to(directory):
         stage_handover(directory, handover, encode_secret_file(identity).encode())

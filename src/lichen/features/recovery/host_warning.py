@@ -1,4 +1,8 @@
-"""What a host is told wherever their words or shares are shown or made."""
+"""The warning for a host, wherever their recovery words or shares are shown or made.
+
+A host keeps the keys of hosted members, and saves them in backups that its own key opens. The words
+are that key, and enough of the shares that friends keep give it too.
+"""
 
 from lichen.node.runtime.home import Home
 from lichen.words import N_
@@ -9,5 +13,5 @@ OPENS_MEMBERS = N_(
 
 
 def host_warnings(home: Home) -> list[str]:
-    """Return the warning if a data folder is a host's."""
+    """Return the warning if a data folder is a host's; otherwise an empty list."""
     return [OPENS_MEMBERS] if home.is_host else []

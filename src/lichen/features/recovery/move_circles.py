@@ -1,7 +1,13 @@
 """The circles whose steward moves, and handing them over before the key changes.
 
-Only the steward's feed can extend the minutes, and a move ends that feed. A hand-over is an
-ordinary entry in it, so it holds even if the move is interrupted afterwards.
+A circle's *steward* keeps its *minutes*, the record of members and decisions. Only the steward's
+feed can extend them, and a move to a new identity ends that feed. So ``move.py`` first lets the
+owner *hand over* each circle to an *heir*, a member who becomes the steward. A hand-over is an
+ordinary entry in the minutes, so it holds even if the move is interrupted afterwards. A repeated
+move lists such a circle with its heir, and does not hand it over again.
+
+Without a hand-over, the *deputy* or another member must *continue* the circle as a new one. ``old``
+is the identity that the owner moves from: the peer's own, or one whose key is lost.
 """
 
 import asyncio
@@ -29,7 +35,10 @@ if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
 DELIVERY_S_MAX = 5.0
-"""How long connected peers may take to store a hand-over. They may refuse the new identity."""
+"""How long to wait for connected peers to store a hand-over.
+
+After the restart, they may refuse a connection from the new identity.
+"""
 POLL_S = 0.05
 
 
@@ -39,13 +48,17 @@ def may_publish(service: "Service") -> bool:
 
 
 async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveCircle]:
-    """Return the circles with other members that ``old`` keeps, or has just handed over.
+    """Return the circles with other members whose steward is ``old``, or was until just now.
 
-    ``is_cut`` says that the new identity will not decrypt the end of the old feed.
+    ``is_cut`` says that the owner disowns the end of the old feed, as after a theft. The new
+    identity will not decrypt that end, nor a hand-over that follows it, and so cannot return to a
+    private circle's group.
     """
     peer = service.peer_for("")
     can_sign = old == peer.id and may_publish(service)
     await peer.circles.folded()
+    # The wait above is brief. If the index still lacks own messages, wait until it has them, or the
+    # owner could move without being offered the hand-over of a circle.
     if can_sign and not await asyncio.to_thread(peer.circles.has_feed, old):
         folded = service.store.wait_folded(CIRCLES.public.name, CIRCLES.private.name)
         await asyncio.wrap_future(folded)
@@ -65,15 +78,18 @@ async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[Mo
             obstacles=obstacles_of(peer, circle, candidates),
         )
 
-    return await asyncio.to_thread(lambda: [*map(describe, _kept_by(peer, old))])
+    return await asyncio.to_thread(lambda: [*map(describe, _circles_of_steward(peer, old))])
 
 
-def _kept_by(peer: Peer, old: FeedId) -> list[Circle]:
+def _circles_of_steward(peer: Peer, old: FeedId) -> list[Circle]:
+    """Return the circles that would lose their steward with ``old``, or that it has handed over."""
     circles = peer.circles.joined() if old == peer.id else peer.circles.of(old)
     return [
         circle
         for circle in circles
+        # If ``old`` wrote the last entry and is not the steward, that entry is its hand-over.
         if old in (circle.steward, circle.minutes[-1].statement.author)
+        # Leave out a circle that a lost identity has handed to the present one.
         if circle.steward != peer.id or old == peer.id
         if any(feed != old for feed in circle.remaining())
         if not peer.circles.is_continued(circle)
@@ -81,7 +97,11 @@ def _kept_by(peer: Peer, old: FeedId) -> list[Circle]:
 
 
 def _candidates(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the members whom the entry can reach, the deputy first."""
+    """Return the members who can be chosen as the heir, the deputy first.
+
+    The owner's own identities are left out, and so is anybody whom the hand-over might not reach
+    because of a block in either direction.
+    """
     relations = peer.relations()
     members = [
         feed
@@ -95,40 +115,51 @@ def _candidates(peer: Peer, circle: Circle) -> list[FeedId]:
 async def hand_over_circles(
     service: "Service", circles: list[MoveCircle], heirs: Mapping[str, FeedId]
 ) -> list[MoveCircle]:
-    """Publish the hand-overs that are due; return the circles after them. Raises ApiError."""
-    due = _due(circles, heirs)
-    chosen = [each for each in circles if each.id in due]
-    for each in chosen:  # all before the first, since a hand-over cannot be taken back
-        texts.check_heir(each, due[each.id])
+    """Publish the hand-overs that are due; return the circles after them. Raises ApiError.
+
+    ``heirs`` has the chosen heir for each circle's id. The result offers no more candidates.
+    """
+    due = _due_hand_overs(circles, heirs)
+    chosen = [circle for circle in circles if circle.id in due]
+    for circle in chosen:  # all before the first, since a hand-over cannot be taken back
+        texts.check_heir(circle, due[circle.id])
+    # Circles are an app, whose method is called by name, within this process.
     client = OfflineClient(service)
-    for each in chosen:
+    for circle in chosen:
         try:
-            await client.call("circles.handOver", {"circle": each.id, "to": due[each.id]})
+            await client.call("circles.handOver", {"circle": circle.id, "to": due[circle.id]})
         except ApiError as error:
-            raise texts.not_moved(each.name or each.id, error) from error
+            raise texts.not_moved(circle.name or circle.id, error) from error
     if due:
         await wait_at_most(DELIVERY_S_MAX, delivered(service))
     return [
-        replace(each, candidates=[], obstacles={}, heir=due.get(each.id, each.heir))
-        for each in circles
+        replace(circle, candidates=[], obstacles={}, heir=due.get(circle.id, circle.heir))
+        for circle in circles
     ]
 
 
-def _due(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, FeedId]:
-    """Return the hand-overs that have not happened. Raises ApiError if one is not offered."""
-    done = {(each.id, each.heir) for each in circles}
-    offered = {(each.id, feed) for each in circles for feed in each.candidates}
+def _due_hand_overs(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, FeedId]:
+    """Return by circle the heirs who are not steward yet. Raises ApiError for one not offered."""
+    done = {(circle.id, circle.heir) for circle in circles}
+    offered = {(circle.id, feed) for circle in circles for feed in circle.candidates}
     if not heirs.items() <= done | offered:
         raise ApiError("refused", texts.NOT_OFFERED, texts.LOOK_AGAIN)
-    return {circle: heir for circle, heir in heirs.items() if (circle, heir) in offered}
+    return {circle_id: heir for circle_id, heir in heirs.items() if (circle_id, heir) in offered}
 
 
 async def delivered(service: "Service") -> None:
-    """Wait until the connected peers that fetch the own feed have all of it."""
+    """Wait until the connected peers that fetch the own feed have confirmed all of it.
+
+    It has no time limit of its own.
+    """
     shell = service.shell
-    last = service.store.log.received(service.keyring.id)
+    last_sequence = service.store.log.received(service.keyring.id)
     shell.deliver(ReceiptsWanted(is_urgent=True))
     while True:
-        if all(each.confirmed >= last for each in shell.core.exchanges() if each.wants_own):
+        if all(
+            exchange.confirmed >= last_sequence
+            for exchange in shell.core.exchanges()
+            if exchange.wants_own
+        ):
             return
         await asyncio.sleep(POLL_S)

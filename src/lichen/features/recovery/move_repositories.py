@@ -1,7 +1,12 @@
 """The git repositories whose owner moves, and handing them to the new key before it is in use.
 
-A hand-over is final, so the new key is on disk before the first one is signed. If the move is then
-interrupted, the next one takes that key.
+Only a repository's owner can change its maintainers, and after a move to a new identity the old key
+signs nothing. So ``move.py`` first publishes, with the old key, a *hand-over* that makes the new
+key the owner. Git is an app, whose methods are called by name, within this process.
+
+A hand-over is final, so the new key is on disk (``NEXT_SECRET``) before the first one is signed. If
+the move is then interrupted, the next one takes that key. Any other would leave the repositories
+with an owner whose key nobody has.
 """
 
 import asyncio
@@ -30,7 +35,7 @@ if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
 NEXT_SECRET = "secret.next"  # noqa: S105 (a file name)
-"""The key of a move that has handed repositories over, and is not finished."""
+"""The file with the key of a move that has handed repositories over, and is not finished."""
 LISTED_MAX = 1_000
 
 
@@ -40,12 +45,14 @@ class _Listed(msgspec.Struct, frozen=True):
     id: MsgId
     name: str
     recps: list[str]
+    """The readers of a private repository: people's ids, or a group's. Empty if it is public."""
 
 
 async def owned(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveRepository]:
     """Return the repositories that ``old`` owns, or has handed over in an interrupted move.
 
-    A disowned message may be a thief's list, so nothing is offered if the feed ``is_cut``.
+    ``is_cut`` says that the owner disowns the end of the old feed. A message there may be a thief's
+    list of maintainers, so no hand-over is offered then.
     """
     can_sign = old == service.keyring.id and may_publish(service) and not is_cut
 
@@ -54,35 +61,44 @@ async def owned(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveRe
         group = None if is_feed_id(reader) else service.groups.get(reader)
         return group is not None and not group.is_left
 
-    found = [
+    still_owned = [
         MoveRepository(
-            each.id,
-            each.name,
-            is_offered=can_sign and all(map(is_open_group, each.recps)),
-            is_in_circle=not all(map(is_feed_id, each.recps)),
+            repository.id,
+            repository.name,
+            is_offered=can_sign and all(map(is_open_group, repository.recps)),
+            is_in_circle=not all(map(is_feed_id, repository.recps)),
         )
-        for each in await _owned_by(service, old)
+        for repository in await _owned_by(service, old)
     ]
-    pending = await asyncio.to_thread(_read_next, service) if old == service.keyring.id else None
-    return found + [
-        MoveRepository(each.id, each.name, is_in_circle=bool(each.recps), is_handed_over=True)
-        for each in (await _owned_by(service, pending.id) if pending else ())
+    # The saved key belongs to a move from the present identity, and not from a lost one.
+    next_key = await asyncio.to_thread(_read_next, service) if old == service.keyring.id else None
+    if next_key is None:
+        return still_owned
+    return still_owned + [
+        MoveRepository(
+            repository.id, repository.name, is_in_circle=bool(repository.recps), is_handed_over=True
+        )
+        for repository in await _owned_by(service, next_key.id)
     ]
 
 
 async def _owned_by(service: "Service", owner: FeedId) -> list[_Listed]:
     request: JsonValue = {"owner": owner, "limit": LISTED_MAX}
-    found = [each async for each in OfflineClient(service).source("git.list", request)]
-    return msgspec.convert(found, list[_Listed])
+    records = [record async for record in OfflineClient(service).source("git.list", request)]
+    return msgspec.convert(records, list[_Listed])
 
 
 def due_hand_overs(
     repositories: Sequence[MoveRepository], chosen: Sequence[str], *, has_claim: bool
 ) -> list[str]:
-    """Return the chosen ones that have not happened. Raises ApiError if one is not offered."""
-    done = {each.id for each in repositories if each.is_handed_over}
-    offered = {each.id for each in repositories if each.is_offered}
-    due = [key for key in dict.fromkeys(chosen) if key not in done]
+    """Return the ids in ``chosen`` that are not handed over yet.
+
+    Raises ApiError if one is not offered, or if the move has no *claim*, the public message that
+    names the old identity. A hand-over would link the two identities anyway.
+    """
+    done = {repository.id for repository in repositories if repository.is_handed_over}
+    offered = {repository.id for repository in repositories if repository.is_offered}
+    due = [repo_id for repo_id in dict.fromkeys(chosen) if repo_id not in done]
     if not offered.issuperset(due):
         raise ApiError("refused", texts.NOT_OFFERED, texts.LOOK_AGAIN)
     if due and not has_claim:
@@ -94,46 +110,58 @@ async def interrupted_key(
     service: "Service", repositories: Sequence[MoveRepository]
 ) -> Identity | None:
     """Return the key that owns repositories since an interrupted move, if there is one."""
-    is_needed = any(each.is_handed_over for each in repositories)
+    is_needed = any(repository.is_handed_over for repository in repositories)
     return await asyncio.to_thread(_read_next, service) if is_needed else None
 
 
 async def hand_over_repositories(
     service: "Service", repositories: Sequence[MoveRepository], due: Sequence[str], new: Identity
 ) -> list[MoveRepository]:
-    """Publish the hand-overs; return the repositories after them. Raises ApiError."""
-    if due and not any(each.is_handed_over for each in repositories):
+    """Hand the ids in ``due`` to ``new``; return the repositories after that. Raises ApiError.
+
+    It then waits briefly until connected peers have the hand-overs.
+    """
+    # After an interrupted move, the file has this key already. Writing it again would delete it for
+    # a moment.
+    if due and not any(repository.is_handed_over for repository in repositories):
         with store_errors():
-            await asyncio.to_thread(_write_next, _path(service), new)
-    names = {str(each.id): each.name for each in repositories}
-    for key in due:
-        request: JsonValue = {"repo": key, "to": new.id, "leave": True, "anyway": True}
+            await asyncio.to_thread(_write_next, _next_secret_path(service), new)
+    names = {str(repository.id): repository.name for repository in repositories}
+    for repo_id in due:
+        # "leave": the old key does not stay a maintainer. "anyway": the new key has no messages
+        # yet, and is in no circle, for which it would be refused.
+        request: JsonValue = {"repo": repo_id, "to": new.id, "leave": True, "anyway": True}
         try:
             await OfflineClient(service).call("git.handOver", request)
         except ApiError as error:
-            raise texts.not_moved(names[key] or key, error) from error
+            raise texts.not_moved(names[repo_id] or repo_id, error) from error
     if due:
         await wait_at_most(DELIVERY_S_MAX, delivered(service))
     return [
-        replace(each, is_offered=False, is_handed_over=each.is_handed_over or each.id in due)
-        for each in repositories
+        replace(
+            repository,
+            is_offered=False,
+            is_handed_over=repository.is_handed_over or repository.id in due,
+        )
+        for repository in repositories
     ]
 
 
 def forget_next(service: "Service") -> None:
     """Remove the saved key, once the change of identity is committed."""
     with suppress(OSError):  # ``_read_next`` ignores a key that has been used
-        remove_file(_path(service))
+        remove_file(_next_secret_path(service))
 
 
-def _path(service: "Service") -> Path:
+def _next_secret_path(service: "Service") -> Path:
     return service.home.directory / NEXT_SECRET
 
 
 def _read_next(service: "Service") -> Identity | None:
+    """Return the saved key; None if it is missing or damaged, or its move has finished."""
     with suppress(FileNotFoundError, ValueError):
-        found = parse_secret_file(_path(service).read_text())
-        return None if found.id in service.keyring.own_ids else found
+        identity = parse_secret_file(_next_secret_path(service).read_text())
+        return None if identity.id in service.keyring.own_ids else identity
     return None
 
 

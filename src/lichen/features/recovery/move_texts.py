@@ -1,4 +1,13 @@
-"""The texts about a move that the page and the command share."""
+"""The texts about a move to a new identity that the page and the command share.
+
+The preview of a move lists *entries*, the decisions that the new identity publishes again, and
+*tasks*, which it cannot take over. A *fact* is an entry that is a private note to oneself. The
+*claim* is the public message that names the old identity.
+
+Before the key changes, the owner can *hand over* their repositories to the new identity, and each
+circle whose steward they are to a member, its *heir*. In the functions, ``is_chosen`` says that the
+owner has chosen a hand-over that has not happened yet.
+"""
 
 from lichen.appkit.heirs import LACKS_KEY, MUST_UPDATE, refusal_for
 from lichen.features.recovery.api.move import MoveCircle, MoveEntry, MoveHosting, MoveRepository
@@ -41,7 +50,9 @@ FINAL = N_(
 )
 CLAIM = N_("Say in public which identity was mine before")
 IGNORED = N_("Later messages are ignored, and the private ones among them cannot be read any more.")
+"""For an owner who disowns the old feed's messages after a time, as after a theft."""
 GUARDED = N_("Your newest messages may not be here yet. What they changed is not taken over.")
+"""For a peer that still waits for its own feed, after a restore or import."""
 NOT_HERE = N_("No message of your old identity is here yet.")
 HOW_TO_FETCH = N_("Connect to a friend who has your messages, for example with a friend link.")
 THIEF = N_(
@@ -52,6 +63,7 @@ LOOK_AGAIN = N_("Look at it again.")
 CIRCLES = N_("Who keeps your circles")
 NOT_OFFERED = N_("The preview does not offer this hand-over.")
 OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
+"""For an heir whose Lichen may be too old; see ``MoveCircle.without_posters``."""
 _OBSTACLES = {
     LACKS_KEY: N_(
         "You cannot hand over to these members until they have synced with you, or written under "
@@ -79,6 +91,7 @@ def title_of_fact(entry: MoveEntry) -> Phrase | None:
     """Return the title of a fact. None for other entries, and for facts of installed apps."""
     if entry.kind != "fact":
         return None
+    # The text of such an entry is the fact's kind. "social-move" is the owner's answer to a claim.
     if entry.text != "social-move":
         return _FACTS.get(entry.text)
     answer = entry.content.get("value")
@@ -95,7 +108,11 @@ def fate_of_repository(repository: MoveRepository, *, is_chosen: bool = False) -
 
 
 def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:
-    """Return what becomes of a host's members, site and poster."""
+    """Return what becomes of a host's members, site and poster.
+
+    The site is the web address at which hosted members use Lichen. It ``is_lent`` if a room has
+    lent its name to the old identity. The poster is the circle's reusable link for asking to join.
+    """
     cut_off = N_(
         "Until you are back in the circle, what your members write may not reach those who have "
         "their own computer."
@@ -122,7 +139,10 @@ def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:
 
 
 def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[Phrase]:
-    """Return what becomes of a circle. ``name`` is that of its heir, or else of its deputy."""
+    """Return what becomes of a circle. ``name`` is that of its heir, or else of its deputy.
+
+    Without a hand-over, a member must *continue* the circle as a new one.
+    """
     if circle.heir or is_chosen:
         fate = N_("{name} is the steward once your hand-over reaches them.", name=name)
     elif circle.deputy:
@@ -138,8 +158,8 @@ def waiting_heirs(circle: MoveCircle) -> list[tuple[Phrase, list[FeedId]]]:
     """Return each reason why members cannot become the steward yet, with these members."""
     return [
         (text, people)
-        for obstacle, text in _OBSTACLES.items()
-        if (people := [feed for feed, its in circle.obstacles.items() if its == obstacle])
+        for reason, text in _OBSTACLES.items()
+        if (people := [feed for feed, obstacle in circle.obstacles.items() if obstacle == reason])
     ]
 
 
@@ -152,5 +172,5 @@ def check_heir(circle: MoveCircle, heir: FeedId) -> None:
 def not_moved(name: str, error: ApiError) -> ApiError:
     """Return the error of a move that the hand-over of a circle or repository has stopped."""
     outcome = N_("You have not moved, since {name} cannot be handed over.", name=name)
-    words = Phrase("{outcome} {reason}", {"outcome": outcome, "reason": error.message})
-    return ApiError(error.slug, words, error.hint)
+    message = Phrase("{outcome} {reason}", {"outcome": outcome, "reason": error.message})
+    return ApiError(error.slug, message, error.hint)

@@ -1,4 +1,9 @@
-"""The index of the private messages with which friends keep shares of a key, and check them."""
+"""The index of the private messages with which friends keep shares of a key, and check them.
+
+A ``SHARE`` gives a friend a part of the author's secret key. A ``DRILL`` asks whether the friend
+can still open it, and a ``PROOF`` answers that. ``shares.py`` uses this index to decrypt only the
+few messages that it needs.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -16,7 +21,11 @@ PROOF: Final = "recovery-proof"
 
 
 class SharesView:
-    """Where these messages are, by type, author and reader. It holds none of their content."""
+    """The log positions of these messages, by type, author and reader, without their content.
+
+    ``author`` and ``reader`` are feed marks: the start of a key as an integer. The store passes
+    decrypted messages to ``fold``, and the ``received_no`` of those to forget to ``unfold``.
+    """
 
     name = "private_shares"
     title = N_("Private messages")
@@ -30,10 +39,10 @@ class SharesView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add the messages that are for exactly one other person."""
+        """Add the messages that are for exactly one other person, and not for a group."""
         for row in rows:
             recps = read_recps(row.content.get("recps")) if isinstance(row.content, dict) else ()
-            readers = [feed_mark(each) for each in recps if each != row.author]
+            readers = [feed_mark(recipient) for recipient in recps if recipient != row.author]
             if row.type in self.types and row.group is None and len(readers) == 1:
                 values = row.received_no, row.type, feed_mark(row.author), readers[0], row.sequence
                 db.execute("INSERT OR IGNORE INTO private_shares VALUES(?,?,?,?,?)", values)

@@ -1,4 +1,8 @@
-"""Texts that pages and commands share: computers not heard from, backups, and Termux."""
+"""Texts that pages and commands share: computers not heard from, backups, and Termux.
+
+Termux is the Android app in which Lichen runs on a phone. The results are phrases: English texts
+that are translated when they are shown.
+"""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -30,7 +34,10 @@ def same_disk_warning() -> str:
 
 
 def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> str:
-    """Return the phrase that says when the last automatic backup was made."""
+    """Return the phrase that says when the last automatic backup was made.
+
+    ``moment`` formats a Unix time.
+    """
     if is_in_future(time_s, now_s):
         return N_(
             "Last automatic backup: {time}. That is in the future, so this computer's clock is or "
@@ -47,9 +54,16 @@ UNKNOWN_NEWCOMER = N_(
 
 
 def unheard_phrases(unheard: "Unheard") -> list[str]:
-    """Return phrases that say where messages may be that the owner does not know of."""
+    """Return the warning that other computers may have own messages that are missing here.
+
+    It is shown after a restore, when publishing without those messages would fork the own feed. The
+    owner may not know of them, since a peer signs some messages by itself, as *duties*. The result
+    is empty if there is nothing to warn of.
+    """
     about_newcomers: list[str] = [UNKNOWN_NEWCOMER] if unheard.may_have_admitted else []
-    if not (unheard.computers or (unheard.has_duties and unheard.is_alone)):
+    # Even with no computer to name, duties are a risk while nobody has confirmed the own feed.
+    has_unconfirmed_duties = unheard.has_duties and unheard.is_alone
+    if not (unheard.computers or has_unconfirmed_duties):
         return about_newcomers
     if unheard.has_duties:
         lines: list[str] = [
@@ -75,11 +89,13 @@ def unheard_phrases(unheard: "Unheard") -> list[str]:
 
 
 def _with_id(feed: str, name: str) -> str:
+    """Return an untrusted name, cleaned and with the short id; without a name, the short id."""
     clean = clean_line(name, NAME_CHARACTERS_MAX)
     return f"{clean} ({short_id(feed)})" if clean else short_id(feed)
 
 
 def _once_hosted(name: str) -> str:
+    """Return the advice about a member whom this computer hosted, but has no account for."""
     return N_(
         "{name} was hosted on this computer, but their account is not here. If they have moved "
         "out, wait for their computer. Otherwise the host can bring them back from a backup "

@@ -1,7 +1,12 @@
 """Recovery words: the seed of a key as 24 English BIP-39 words, as in ssb-keys-mnemonic.
 
-Words are read as people type or paste them. An error can reach a log, so its message and hint name
-only positions. Suggestions come close to the secret, and are kept apart in ``Mistyped``.
+The words are the secret key itself. BIP-39 defines a list of 2,048 words, and a checksum that
+notices most wrong or swapped ones. Pages and commands use this module to show the words, to check
+that the owner has written them down, and to read them when the owner comes back.
+
+Words are read as people type or paste them: numbered or not, cut short, or with the rest of the
+printed sheet. An error can reach a log, so its message and hint name only positions, which count
+from 1. Suggestions come close to the secret, and are kept apart in ``Mistyped``.
 """
 
 import re
@@ -24,10 +29,11 @@ COUNT = 24
 COUNT_MAX = 48
 """Older versions of Manyverse showed 48 words, of which the first 24 are the seed."""
 WALLET_COUNTS = (12, 15, 18, 21)
-"""The other lengths that BIP-39 defines."""
+"""The other lengths that BIP-39 defines. Such words probably belong to a crypto wallet."""
 LETTERS_MIN = 4
 """No two words of the list begin with the same four letters."""
 ASKED_COUNT = 3
+"""How many words the owner types to show that they have written them down."""
 SUGGESTED_MAX = 3
 """The most words that get suggestions, so that no output shows a large part of the key."""
 TYPED_MAX = 64 * 1024
@@ -35,13 +41,18 @@ TYPED_MAX = 64 * 1024
 
 # The id and the date of a printed sheet, and the endings of 1st, 2nd, 3rd and 4th.
 _IGNORED = re.compile(r"@\S{43}=\.ed25519|\d{4}-\d\d-\d\d|(?<=\d)(?:st|nd|rd|th)\b")
+# The "word" in "word 1: body" or "word #1".
 _LABEL = re.compile(r"\bword\W{0,2}(?=\d)")
+# A run consists of letters and digits. Its pieces are only digits, or only letters.
 _find_runs = re.compile(r"[^\W_]+").findall
 _find_pieces = re.compile(r"\d+|\D+").findall
 
 
 class Mistyped(ApiError):  # noqa: N818 (the name states the problem)
-    """Some words are not in the list. Show ``suggestions`` to the person, and never log them."""
+    """Some words are not in the list. Show ``suggestions`` to the person, and never log them.
+
+    ``typed`` has the unknown words by position, and ``places`` lists those positions.
+    """
 
     def __init__(self, typed: Mapping[int, str]) -> None:
         super().__init__(
@@ -56,8 +67,8 @@ class Mistyped(ApiError):  # noqa: N818 (the name states the problem)
         )
         self.places = list(typed)
         self.suggestions = [
-            N_("Word {place}, “{typed}”: perhaps {near}?", place=place, typed=word, near=near)
-            for place, word in list(typed.items())[:SUGGESTED_MAX]
+            N_("Word {place}, “{typed}”: perhaps {near}?", place=position, typed=word, near=near)
+            for position, word in list(typed.items())[:SUGGESTED_MAX]
             if (near := ", ".join(_similar(word)))
         ]
 
@@ -86,12 +97,13 @@ def words_of(identity: Identity) -> list[str]:
 
 def read_words(typed: str | bytes) -> Identity:
     """Return the identity of typed words, or of the bytes of a file with them. Raises ApiError."""
-    found = split_words(typed if isinstance(typed, str) else _decode(typed))
-    _refuse_unknown(found[:COUNT])
-    _refuse_count(found)
+    words = split_words(typed if isinstance(typed, str) else _decode(typed))
+    # Only the first 24 words count; see ``COUNT_MAX``.
+    _refuse_unknown(words[:COUNT])
+    _refuse_count(words)
     try:
-        seed = _english().to_entropy([_spellings()[word] for word in found[:COUNT]])
-    except ValueError:
+        seed = _english().to_entropy([_spellings()[word] for word in words[:COUNT]])
+    except ValueError:  # the checksum is wrong
         raise ApiError(
             "wrong-key",
             N_("Each word exists, but they do not fit together."),
@@ -106,17 +118,22 @@ def split_words(typed: str) -> list[str]:
     A number that is left out gives an empty word. Text around numbered words is ignored.
     """
     tokens = _tokens(typed[:TYPED_MAX])
-    plain = [token for token in tokens if not token.isdecimal()]
+    unnumbered = [token for token in tokens if not token.isdecimal()]
     numbered: dict[int, str] = {}
     for token, word in pairwise(tokens):
-        place = int(token) if token.isdecimal() and len(token) <= 2 else 0
-        # A heading such as "24 words" must not take the place of a word.
-        if 1 <= place <= COUNT and not word.isdecimal() and numbered.get(place) not in _spellings():
-            numbered[place] = word
-    # Few numbers count lines. With all words but not all numbers, a number is the mistake.
-    if len(numbered) <= COUNT // 2 or len(numbered) < len(plain) == COUNT:
-        return plain
-    return [numbered.get(place, "") for place in range(1, max(numbered) + 1)]
+        position = int(token) if token.isdecimal() and len(token) <= 2 else 0
+        is_numbered_word = 1 <= position <= COUNT and not word.isdecimal()
+        # The first word of the list that follows a number keeps its position. Anything else is
+        # replaced, so that a heading such as "24 words" does not take the place of a word.
+        if is_numbered_word and numbered.get(position) not in _spellings():
+            numbered[position] = word
+    # So few numbers count lines, and not words.
+    if len(numbered) <= COUNT // 2:
+        return unnumbered
+    # With all words but not all numbers, a number is the mistake.
+    if len(numbered) < len(unnumbered) == COUNT:
+        return unnumbered
+    return [numbered.get(position, "") for position in range(1, max(numbered) + 1)]
 
 
 def _decode(data: bytes) -> str:
@@ -129,8 +146,12 @@ def _decode(data: bytes) -> str:
 def _tokens(typed: str) -> list[str]:
     """Return the numbers and the words of a text, in small letters and without accents."""
     letters = unicodedata.normalize("NFKD", typed.casefold())
-    text = "".join(each for each in letters if unicodedata.category(each) not in {"Mn", "Cf"})
-    if len(_LABEL.findall(text)) > COUNT // 2:  # "word" is itself in the list
+    # "Mn" are the accents that NFKD has split off, and "Cf" invisible formatting characters.
+    text = "".join(
+        character for character in letters if unicodedata.category(character) not in {"Mn", "Cf"}
+    )
+    # "word" is itself in the list, so it is dropped only if it labels most of the numbers.
+    if len(_LABEL.findall(text)) > COUNT // 2:
         text = _LABEL.sub(" ", text)
     tokens: list[str] = []
     for run in _find_runs(_IGNORED.sub(" ", text)):
@@ -141,9 +162,17 @@ def _tokens(typed: str) -> list[str]:
     return tokens
 
 
-def _refuse_unknown(found: list[str]) -> None:
-    unknown = {at: word for at, word in enumerate(found, 1) if word and word not in _spellings()}
-    if len(unknown) * 2 >= len(found):
+def _refuse_unknown(words: list[str]) -> None:
+    """Raise ``Mistyped`` for words that are not in the list. Gaps are left to ``_refuse_count``.
+
+    If half or more are unknown, or there are none, the text is taken for something else.
+    """
+    unknown = {
+        position: word
+        for position, word in enumerate(words, 1)
+        if word and word not in _spellings()
+    }
+    if len(unknown) * 2 >= len(words):
         raise ApiError(
             "wrong-key",
             N_("No recovery words were found."),
@@ -153,14 +182,15 @@ def _refuse_unknown(found: list[str]) -> None:
         raise Mistyped(unknown)
 
 
-def _refuse_count(found: list[str]) -> None:
+def _refuse_count(words: list[str]) -> None:
+    """Raise ApiError if a numbered word is missing, or if there are too few or too many."""
     hint = N_("Compare with your paper.")
-    if "" in found:
-        raise ApiError("wrong-key", N_("Word {place} is missing.", place=found.index("") + 1), hint)
-    if len(found) in WALLET_COUNTS:
+    if "" in words:
+        raise ApiError("wrong-key", N_("Word {place} is missing.", place=words.index("") + 1), hint)
+    if len(words) in WALLET_COUNTS:
         hint = N_("If that is all of them, they belong to something else, such as a crypto wallet.")
-    if not COUNT <= len(found) <= COUNT_MAX:
-        message = N_many("This is {n} word, not 24.", "These are {n} words, not 24.", len(found))
+    if not COUNT <= len(words) <= COUNT_MAX:
+        message = N_many("This is {n} word, not 24.", "These are {n} words, not 24.", len(words))
         raise ApiError("wrong-key", message, hint)
 
 
@@ -168,9 +198,9 @@ def _similar(word: str) -> list[str]:
     """Return the words of the list that may be meant, the likeliest first."""
     import difflib  # noqa: PLC0415 (not for an idle peer)
 
-    begun = _spellings().get(word[:LETTERS_MIN])
-    close = difflib.get_close_matches(word, _english().wordlist)
-    return list(dict.fromkeys([begun, *close] if begun else close))
+    same_start = _spellings().get(word[:LETTERS_MIN])
+    close_words = difflib.get_close_matches(word, _english().wordlist)
+    return list(dict.fromkeys([same_start, *close_words] if same_start else close_words))
 
 
 def draw_places() -> list[int]:
@@ -180,16 +210,20 @@ def draw_places() -> list[int]:
 
 def answers_in(form: Mapping[str, str]) -> dict[int, str]:
     """Return the words in a form's fields ``word-N``, by position."""
-    fields = {place: f"word-{place}" for place in range(1, COUNT + 1)}
-    return {place: form[name] for place, name in fields.items() if name in form}
+    fields = {position: f"word-{position}" for position in range(1, COUNT + 1)}
+    return {position: form[name] for position, name in fields.items() if name in form}
 
 
 def check_answers(identity: Identity, answers: Mapping[int, str]) -> None:
-    """Raise ApiError unless three words were typed, each the identity's word at its position."""
-    own = dict(enumerate(words_of(identity), 1))
+    """Raise ApiError unless three words were typed, each the identity's word at its position.
+
+    ``answers`` has the typed texts by position. A word may be cut short, as in ``read_words``.
+    """
+    own_words = dict(enumerate(words_of(identity), 1))
     is_right = len(answers) == ASKED_COUNT and all(
-        place in own and [_spellings().get(word) for word in split_words(typed)] == [own[place]]
-        for place, typed in answers.items()
+        position in own_words
+        and [_spellings().get(word) for word in split_words(typed)] == [own_words[position]]
+        for position, typed in answers.items()
     )
     if not is_right:
         raise ApiError(

@@ -1,4 +1,8 @@
-"""The requests and results of recovery. No result has a key, its words or a share in clear."""
+"""The requests and results of recovery. No result has a key, its words or a share in clear.
+
+A request is a struct that names its API method. Its ``parse`` builds it from the JSON arguments of
+a call, whose first is usually an object of *members*. The handlers are in ``service/``.
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -16,9 +20,10 @@ def first_object(args: Sequence[JsonValue]) -> dict[str, JsonValue]:
 
 
 def parse_members[Parsed](members: dict[str, JsonValue], kind: type[Parsed], method: str) -> Parsed:
-    """Return a request in which null does not stand for a default. Raises ApiError.
+    """Convert members to the request ``kind``. Raises ApiError, which names ``method``.
 
-    A change of identity cannot be undone, and ``claim: null`` must not publish the claim of a move.
+    Unlike in other requests, null does not stand for a default. A change of identity cannot be
+    undone, and ``claim: null`` must not publish the claim of a move.
     """
     try:
         return msgspec.convert(members, kind, strict=False)

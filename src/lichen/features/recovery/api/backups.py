@@ -15,6 +15,7 @@ class FinalBackupStatus(BackupStatus, frozen=True):
     """The last record of ``lichen.backUpNow``."""
 
     done: bool = True
+    """Tells this record from those that report progress."""
 
 
 class GetBackups(OwnRequest[BackupStatus]):
@@ -34,6 +35,7 @@ class SetBackups(OwnRequest[BackupStatus]):
     POSITIONAL = ("isOn",)
 
     folder: PathToWrite | None = None
+    """The folder for the backups. It is needed to turn them on."""
     every: str | None = None
     """``daily`` or ``weekly``."""
     is_on: bool = True
@@ -41,7 +43,7 @@ class SetBackups(OwnRequest[BackupStatus]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Return the request for false or for an object. The schedule checks the values."""
+        """Return the request for false or for an object. ``Backups.choose`` checks the values."""
         if args and args[0] is False:
             return cls(is_on=False)
         members = first_object(args)
@@ -60,7 +62,7 @@ class BackUpNow(OwnStreamRequest[Progress | FinalBackupStatus]):
     METHOD = "lichen.backUpNow"
 
     if_due: bool = False
-    """Make it only if the timer would."""
+    """Make it only if one is due by the schedule, and can be made."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

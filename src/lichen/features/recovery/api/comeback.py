@@ -1,4 +1,10 @@
-"""The request that reports what of an identity has come back, and its result."""
+"""The request that reports what of an identity has come back, and its result.
+
+After a restore or an import of a key, publishing waits until other peers have returned the own
+feed, since a message on an outdated feed would fork it. ``progress.py`` and ``unheard.py`` compute
+these results. A field that is ``UNSET`` is absent from the JSON, and a ``Hidden`` struct shows no
+fields in logs.
+"""
 
 from msgspec import UNSET, UnsetType
 
@@ -13,6 +19,7 @@ class NewestMessage(Record, Hidden, frozen=True):
 
     key: MsgId
     timestamp: Number
+    """The time that it claims, in milliseconds since 1970."""
     text: str
     """The beginning of its text, if it has one."""
     kind: str | UnsetType = UNSET
@@ -29,12 +36,14 @@ class Unheard(Record, Hidden, frozen=True):
     is_alone: bool
     """No other computer that has any of the own feed has been heard from."""
     has_duties: bool
-    """The peer may have signed by itself: for a role of the owner, or as an earlier release."""
+    """The peer may have published by itself: for a role of the owner, or as an earlier release."""
     once_hosted: tuple[FeedId, ...] = ()
     """Those in ``computers`` who were last hosted on this computer, but have no account here."""
     may_have_admitted: bool = False
-    """The owner is the steward of a private circle. Its list of computers is in their own feed,
-    and so lacks whoever the missing messages have admitted.
+    """The owner is the steward of a private circle, and is not hosted.
+
+    The circle's list of computers is in their own feed, and so lacks whoever the missing messages
+    have admitted.
     """
 
 
@@ -45,9 +54,9 @@ class IdentityStatus(Record, frozen=True):
     is_guarded: bool
     """Publishing waits until peers confirm that the newest own message is here."""
     is_unknown: bool
-    """Two peers were asked, and no own message came."""
+    """At least two peers were asked, and no own message came. The key may be a wrong one."""
     asked: list[FeedId]
-    """The peers whose part of the own feed has arrived."""
+    """The peers that have answered, and whose part of the own feed has arrived."""
     unaware: list[FeedId]
     """The connected peers that do not keep the own feed."""
     pubs: dict[FeedId, str]
@@ -55,8 +64,11 @@ class IdentityStatus(Record, frozen=True):
     sequence: int
     """The number of own messages."""
     newest: NewestMessage | None
+    """Null if no own message is here."""
     follows: int
+    """The number of people whom the owner follows."""
     circles: int
+    """The number of circles that the owner is in, or has asked to join."""
     private: int
     """The number of messages that could be decrypted: of chats, circles and private settings."""
     blobs: int

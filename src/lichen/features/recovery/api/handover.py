@@ -1,4 +1,7 @@
-"""The request that takes in an existing identity, and its results."""
+"""The request that takes in an existing identity, and its results.
+
+A command sends it to a running peer. ``service/comeback.py`` handles it.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Self
@@ -30,11 +33,11 @@ class ImportIdentity(OwnStreamRequest[Progress | ImportedBackup]):
     secret: str
     """The text of a secret file."""
     backup: PathToRead = ""
-    """The path of a backup to restore."""
+    """The path of a backup to restore, or of a folder of backups. Empty for none."""
     has_words: bool = False
-    """The owner has the recovery words."""
+    """The owner has the recovery words, and need not check them before automatic backups."""
     replaces_guarded: bool = False
-    """Give up an identity that still waits for its feed."""
+    """Also replace an identity that still waits for its feed, and so may have published."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

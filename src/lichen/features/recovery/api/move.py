@@ -1,4 +1,14 @@
-"""The requests and results for moving to a new identity."""
+"""The requests and results for moving to a new identity.
+
+After a fork, a theft or the loss of the key, a new identity publishes the old one's latest
+decisions again (*entries*). It can also publish a *claim*, which names the old identity so that
+friends can accept the move. A move cannot be undone, so a caller first gets a preview, and passes
+its ``digest`` and ``sequence`` to the move. ``move.py`` does the work.
+
+A circle's steward can *hand it over* to a member, its *heir*, before the key changes. A repository
+is handed over to the new identity. ``private`` is an option of all these requests, and a ``Hidden``
+struct shows no fields in logs.
+"""
 
 from collections.abc import Sequence
 
@@ -18,20 +28,27 @@ class MoveEntry(Record, Hidden, frozen=True):
     """A decision of the old identity, which becomes one message of the new one."""
 
     id: str
-    """Unique in its feed."""
+    """Unique in its feed: the name of a profile's field, or else the sequence of its message."""
     kind: str
+    """``profile``, ``follow``, ``block``, ``name``, ``channel``, ``mute``, ``bookmark``, or
+    ``fact`` for any other private note.
+    """
     subject: str
     """An id, a channel, a field of the profile or the name of a fact."""
     text: str
-    """The value or the reason. It is untrusted."""
+    """The value, the reason for a block or mute, or the kind of a fact. It is untrusted."""
     is_private: bool
     at_ms: Number
+    """When the old identity decided it."""
     content: dict[str, Json]
     """The content of the message, without the members that name its author."""
 
     def ids(self) -> list[str]:
-        """Return the ids of people and messages in the subject. That of a move has two."""
-        return [each for each in self.subject.split() if is_feed_id(each) or is_msg_id(each)]
+        """Return the ids of people and messages in the subject.
+
+        The fact that accepts or dismisses a move has two, "OLD NEW".
+        """
+        return [part for part in self.subject.split() if is_feed_id(part) or is_msg_id(part)]
 
     def content_for(self, author: FeedId) -> dict[str, JsonValue]:
         """Return what an author publishes to take this over."""
@@ -50,10 +67,11 @@ class MoveTask(Record, Hidden, frozen=True):
     path: str
     """Its page in the web app."""
     people: tuple[FeedId, ...] = ()
+    """The people whom it involves."""
 
 
 class MoveCircle(Record, Hidden, frozen=True):
-    """A circle with other members, which the old identity keeps or has just handed over."""
+    """A circle with other members, whose steward the old identity is or was until just now."""
 
     id: MsgId
     name: str
@@ -62,9 +80,12 @@ class MoveCircle(Record, Hidden, frozen=True):
     candidates: list[FeedId]
     """To whom the move can hand it over, the deputy first. Empty if the old feed cannot publish."""
     heir: FeedId | None
-    """To whom it was handed over."""
+    """To whom it was handed over; null if it was not."""
     needs_new_group: bool
-    """It is private, and the new identity does not decrypt the old one's last messages."""
+    """It is private, and the new identity does not decrypt the old one's last messages.
+
+    So the owner can return only if it is continued in a new group.
+    """
     without_posters: list[FeedId] = []
     """If it has a poster: the members whose peers may not show its requests to a steward."""
     obstacles: dict[FeedId, str] = {}
@@ -78,8 +99,9 @@ class MoveRepository(Record, Hidden, frozen=True):
     id: MsgId
     name: str
     is_offered: bool = False
-    """The move can hand it over, if it has a claim."""
+    """The move can hand it over, provided that the move publishes a claim."""
     is_in_circle: bool = False
+    """Its readers are a private circle or group, which the new identity must join first."""
     is_handed_over: bool = False
 
 
@@ -87,6 +109,7 @@ class MoveHosting(Record, frozen=True):
     """The site of an owner who hosts members."""
 
     origin: str
+    """The web address at which the members use Lichen."""
     is_lent: bool
     """A room has lent its name to the old identity, so the new one cannot use it."""
 
@@ -96,13 +119,19 @@ class MovePreview(Record, frozen=True):
 
     old: FeedId
     is_lost: bool
+    """``old`` is not the present identity, which is then the new one."""
     is_guarded: bool
+    """The peer still waits for its own feed, so the newest decisions may be missing."""
     is_claimed: bool
+    """The present identity has already published a claim that names ``old``."""
     sequence: int
+    """The last message that counts; 0 if there is none."""
     at_ms: Number
+    """When that message was written."""
     ignored: int
     """How many later messages there are."""
     digest: str
+    """Identifies ``old`` and all entries. The move must be given it."""
     entries: list[MoveEntry]
     """Newest first. The private ones are returned only with ``private``."""
     tasks: list[MoveTask]
@@ -117,12 +146,15 @@ class MovePreview(Record, frozen=True):
     """The template and values of a sentence for each debt or open entry. Only with ``private``."""
 
     def without(self, names: Sequence[str]) -> list[MoveEntry]:
-        """Return the entries that are not named. Raises ApiError for an unknown name."""
-        named = set(names)
-        known = {name for each in self.entries for name in (each.id, each.subject)}
-        if unknown := named - known:
+        """Return the entries except those whose id or subject is in ``names``.
+
+        Raises ApiError for a name that matches no entry.
+        """
+        left_out = set(names)
+        known = {name for entry in self.entries for name in (entry.id, entry.subject)}
+        if unknown := left_out - known:
             raise ApiError("usage", N_("The preview has no entry {name}.", name=min(unknown)))
-        return [each for each in self.entries if named.isdisjoint((each.id, each.subject))]
+        return [entry for entry in self.entries if left_out.isdisjoint((entry.id, entry.subject))]
 
 
 class MoveResult(Record, frozen=True):  # also the stored form, in local.db
@@ -132,6 +164,7 @@ class MoveResult(Record, frozen=True):  # also the stored form, in local.db
     new: FeedId
     at_ms: Number
     is_claimed: bool
+    """The claim is published."""
     claim: dict[str, Json]
     """The content that names the old identity. It is kept, as the old key signs nothing later."""
     tasks: list[MoveTask]
@@ -149,20 +182,22 @@ def unsettled_in(preview: MovePreview) -> list[Phrase]:
 
 def other_tasks(move: MovePreview | MoveResult) -> list[MoveTask]:
     """Return the tasks of a move, except for the repositories that it lists separately."""
-    paths = {f"/git/{segment_of(each.id)}" for each in move.repositories}
-    return [each for each in move.tasks if each.path not in paths]
+    paths = {f"/git/{segment_of(repository.id)}" for repository in move.repositories}
+    return [task for task in move.tasks if task.path not in paths]
 
 
 class _MoveChoices[Result](PrivateRequest[Result], kw_only=True):
+    """The options that a preview and its move have in common."""
+
     lost: str = ""
     """The id of an identity without a key here, whose feed is fetched from then on. If it is
     empty, the present identity is the old one."""
     as_of_ms: float | None = None
-    """Ignore the messages after this time."""
+    """Ignore the messages after this time, as after a theft."""
     without: tuple[str, ...] = ()
     """The entries to leave out, each by its id or subject."""
     sequence: int | None = None
-    """Ignore the messages after this one. A move gives that of its preview."""
+    """Ignore the messages after this one. Give a move the ``sequence`` of its preview."""
 
 
 class PreviewMove(_MoveChoices[MovePreview]):
@@ -177,7 +212,7 @@ class Move(_MoveChoices[MoveResult], kw_only=True):
     METHOD = "lichen.move"
 
     digest: str = ""
-    """That of the preview. With any other, the move is refused."""
+    """The ``digest`` of the preview. With any other, the move is refused."""
     claim: bool = True
     """Name the old identity in public."""
     heirs: dict[str, FeedId] = {}

@@ -1,4 +1,4 @@
-"""The methods for automatic backups."""
+"""The API methods for automatic backups. ``Backups`` has the schedule, and makes them."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -36,7 +36,11 @@ async def set_backups(service: Service, request: api.SetBackups) -> BackupStatus
 async def back_up_now(
     service: Service, request: api.BackUpNow
 ) -> AsyncIterator[Progress | api.FinalBackupStatus]:
-    """Make a backup, or follow the one that is being made. Raises ApiError."""
+    """Make a backup, or follow the one that is being made. Raises ApiError.
+
+    It yields the progress, and last the state of backups. With ``if_due``, it yields only that
+    state if no backup begins. The backup is a task of the peer, and goes on if the caller leaves.
+    """
     backups = Backups.of(service)
     task = await backups.begin_if_due() if request.if_due else backups.begin()
     if task is not None:
@@ -44,6 +48,7 @@ async def back_up_now(
             if backups.progress is not None:
                 yield backups.progress
             await asyncio.wait([task], timeout=REPORT_S)
+        # The peer is closing, or the owner has turned backups off or chosen another folder.
         if task.cancelled():
             raise ApiError("failed", N_("The backup was stopped."))
         if error := task.result():

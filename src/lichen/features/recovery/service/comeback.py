@@ -1,4 +1,7 @@
-"""The methods that take in an existing identity, and report what of it has come back."""
+"""The API methods that take in an existing identity, and report what of it has come back.
+
+``comeback.py`` and ``progress.py`` do the work. The first is imported only when it is used.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -28,12 +31,18 @@ else:
 async def import_identity(
     service: Service, request: ImportIdentity
 ) -> AsyncIterator[Progress | ImportedBackup]:
-    """Restore the backup if there is one, and restart as the identity. Raises ApiError."""
+    """Restore the backup if there is one, and restart as the identity. Raises ApiError.
+
+    It yields the progress of the restore and last its result; nothing without a backup.
+    """
+    # ``take_in`` would replace an identity that still waits for its feed. Here the caller must ask
+    # for that.
     refuse_if_used(service, replaces_guarded=request.replaces_guarded)
     identity = comeback.parse_key_file(request.secret.encode(errors="replace"), "secret").identity
     arrival = comeback.Arrival(identity, request.has_words)
     if request.backup:
         arrival = await asyncio.to_thread(comeback.add_backup, arrival, Path(request.backup))
+    # ``take_in`` is a generator, so it passes its finished restore, if any, to a callback.
     restored: list[Restore] = []
     async with aclosing(comeback.take_in(service, arrival, restored.append)) as steps:
         async for progress in steps:

@@ -1,6 +1,8 @@
-"""The methods for moving to a new identity.
+"""The API methods for moving to a new identity. ``move.py`` does the work.
 
-Private entries, and the tasks and circles, which can be private, need the option ``private``.
+That module is imported only when it is used. It returns everything, and these handlers remove what
+a caller gets only with the option ``private``: private entries, and the tasks, circles,
+repositories and unsettled debts, any of which can be private.
 """
 
 from typing import TYPE_CHECKING
@@ -24,8 +26,10 @@ async def preview_move(service: Service, request: api.PreviewMove) -> api.MovePr
     entries = preview.without(request.without)
     if request.private:
         return replace(preview, entries=entries)
-    public = [each for each in entries if not each.is_private]
-    return replace(preview, entries=public, tasks=[], circles=[], repositories=[], unsettled=[])
+    public_entries = [entry for entry in entries if not entry.is_private]
+    return replace(
+        preview, entries=public_entries, tasks=[], circles=[], repositories=[], unsettled=[]
+    )
 
 
 async def move(service: Service, request: api.Move) -> api.MoveResult:

@@ -1,7 +1,10 @@
-"""The methods that report on shares and check them.
+"""The API methods that report on shares and check them.
 
-No method gives shares or answers a request. The caller would choose who can open them, and so get
-a key. The commands do both in their own process, with the secret file.
+A *share* is a part of the owner's secret key that a friend, its *keeper*, stores. A *drill* asks
+the keepers to prove that they can open theirs.
+
+No method gives shares or answers a request for them. The caller would choose who can open them, and
+so get a key. The commands do both in their own process, with the secret file.
 """
 
 from lichen.api.call import own_methods
