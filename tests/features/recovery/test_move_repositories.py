@@ -95,3 +95,24 @@ def test_only_the_flag_or_a_tick_hands_over(visit: Any) -> None:
         assert not (await move(site.service)).repositories[0].is_handed_over
 
     visit(scene)
+
+
+def test_an_interrupted_move_keeps_the_key_of_an_inherited_repository(
+    peer: Any, monkeypatch: Any
+) -> None:
+    async def scene() -> None:
+        async with peer() as ana:
+            repo = (await call(ana, "git.create", name="notes"))["id"]
+            await move(ana, repo)
+        # This identity has neither created the repository nor pushed to it.
+        async with peer() as ana:
+            with monkeypatch.context() as patch:
+                patch.setattr(moves, "hand_over", None)
+                with pytest.raises(TypeError):
+                    await move(ana, repo)
+        async with peer() as ana:
+            heir = (await call(ana, "git.get", repo="notes"))["owner"]
+            assert heir != ana.keyring.id
+            assert (await move(ana)).new == heir
+
+    asyncio.run(scene())

@@ -125,8 +125,10 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         circles = await stewarded(service, old_id, is_cut=_is_cut(request, ignored_count))
         ties = await service.feed_limit.ties_of(old_id)
         owned_repositories = []
-        # Git hosting needs a shell.
-        if HAS_SHELL and any(tie.kind == "repository" for tie in ties):
+        has_repositories = any(tie.kind == "repository" for tie in ties)
+        # Git hosting needs a shell. A repository that an interrupted move has handed over is no
+        # tie, unless the old identity created it or pushed to it.
+        if HAS_SHELL and (has_repositories or await repositories.has_next_key(service)):
             owned_repositories = await repositories.owned(
                 service, old_id, is_cut=_is_cut(request, ignored_count)
             )

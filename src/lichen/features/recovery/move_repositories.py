@@ -106,6 +106,11 @@ def due_hand_overs(
     return due
 
 
+async def has_next_key(service: "Service") -> bool:
+    """Return whether an interrupted move has saved a key, which may own repositories."""
+    return await asyncio.to_thread(_read_next, service) is not None
+
+
 async def interrupted_key(
     service: "Service", repositories: Sequence[MoveRepository]
 ) -> Identity | None:
