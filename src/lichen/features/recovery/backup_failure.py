@@ -1,7 +1,7 @@
 """The failure of a host's backups, which every report shows and of which the owner is notified.
 
-A *host* is a peer whose computer also runs the peers of hosted members. Their keys exist only on
-the host and in its backups, so there an absent disk is never normal.
+A *host* is a peer whose computer also runs the peers of hosted members. Their keys may exist only
+on the host and in its backups, so there an absent disk is never normal.
 
 ``BackupFailure.current`` turns the state of ``Backups`` into a failure that lasts until the backups
 work again. ``backup_status.py`` reports it. Hosting runs ``BackupFailure.watch``, which shows it as

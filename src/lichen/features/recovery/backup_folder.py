@@ -42,7 +42,7 @@ from lichen.words import N_
 MARKER_FILE = "lichen-backups.txt"
 MARKER_BYTES_MAX = 1024
 KEPT_MAX = 3
-"""How many backups of one identity pruning leaves, counting the new one."""
+"""The most backups of one identity that pruning aims to leave, counting the new one."""
 GROWTH = 1.25
 """The room that pruning tries to leave for the next backup, relative to the newest."""
 BEGUN = Progress("local.db", 0, 0)

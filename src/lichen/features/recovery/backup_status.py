@@ -2,7 +2,7 @@
 
 It combines the status of ``Backups`` with that of ``BackupFailure``, which only a host has: a peer
 that keeps the keys of hosted members. A host's failure lasts while a new attempt runs, and is
-graver than other problems, since those keys exist nowhere else.
+graver than other problems, since those keys may exist nowhere else.
 """
 
 from collections.abc import Iterator

@@ -82,7 +82,7 @@ class Schedule(msgspec.Struct, frozen=True):
     is_same_disk: bool
     """The data folder is on the same disk, so both would be lost together."""
     since_s: float
-    """When the last backup began or, before the first one, when the folder was chosen."""
+    """When the last successful backup began or, before the first, when the folder was chosen."""
     saved: str = ""
     """The identity of the last backup in this folder; "" before the first one.
 
@@ -111,7 +111,11 @@ class Status(msgspec.Struct, frozen=True):
 
     @property
     def needs_attention(self) -> bool:
-        """Whether to warn. After a first backup, an absent disk is normal, except on a host."""
+        """Whether to warn.
+
+        After a first backup, an absent disk is normal until the next one is overdue, except on a
+        host.
+        """
         if self.is_overdue:
             return True
         if self.problem is None or not self.folder:
@@ -450,7 +454,7 @@ class Backups(Part):
         await asyncio.gather(written, return_exceptions=True)
 
     def _savers(self, folder: Path, schedule: Schedule) -> "list[BackupSaver]":
-        """Return a saver for each part that has a folder here, even of an unused feature."""
+        """Return a saver for each part with files in the data folder, even an unused part."""
         directory = self._context.home.directory
         parts = [part for part in self._parts if os.path.exists(directory / part.folder)]  # noqa: PTH110 (never raises)
         return [self._saver(part, folder, schedule) for part in parts]

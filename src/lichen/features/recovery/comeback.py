@@ -1,12 +1,13 @@
 """Taking in an existing identity, from its recovery words, its secret file or a backup.
 
-The pages, commands and API methods for coming back on a new computer all take these steps:
+Coming back on a new computer takes three steps:
 
 1. ``read_key_file`` or ``parse_key_file`` makes an ``Arrival`` from a key.
 2. ``add_backup`` adds the best backup in a folder, if the owner has named one.
 3. ``take_in`` restores that backup, and restarts the peer as the identity (``handover.py``).
 
-The first two only read, so that the owner sees whose identity it is before anything changes.
+The first two only read, so that the owner sees whose identity it is before anything changes. A
+command that finds the data folder empty needs no restart, and runs ``restore_of`` itself.
 
 An *encrypted* backup is an automatic one, which only the identity's key opens. A *plain* one is not
 encrypted, and may include the secret file. A *host* runs the peers of hosted members, and its
@@ -73,7 +74,7 @@ class Arrival(msgspec.Struct, frozen=True):
     created_ms: float = 0
     """The date of that backup."""
     candidates: tuple[Candidate, ...] = ()
-    """The backups that were considered: the chosen one first, and unreadable ones last."""
+    """The backups that were considered: the chosen one first, any without permission last."""
 
 
 class KeyNeeded(ApiError):  # noqa: N818 (the name states the problem)
@@ -126,9 +127,12 @@ def _secret_hint() -> str:
 def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     """Return ``key`` with its best backup, which is ``folder`` or lies in it. Blocks.
 
-    The best is the one with most of the identity's own messages. If ``key`` is None, the newest
-    secret file in the plain backups is used, provided that all backups are of that identity.
-    Otherwise this raises ``KeyNeeded``. Other problems raise other kinds of ApiError.
+    The best is the one with most of the identity's own messages. But a damaged one that is newer
+    than all readable ones wins, so that its restore reports the damage and the owner decides.
+
+    If ``key`` is None, the newest secret file in the plain backups is used, provided that all
+    readable backups are of that identity. Otherwise this raises ``KeyNeeded``. Other problems raise
+    other kinds of ApiError.
     """
     refuse_archive(folder)
     folder = find_marked(folder)

@@ -106,8 +106,8 @@ async def hand_over(
         **settings,
     }
     if is_new:
-        # The record that tells a copied data folder, and the abandoned branches of a fork, concern
-        # the old feed.
+        # Both concern the old feed: the record by which a copy of the data folder is detected, and
+        # the abandoned branches of a fork.
         changed_settings |= {origin.SETTING: None, ABANDONED: None}
     unused_name = unused_secret_name(own_id)
     # Taking in the present key again, without a backup, does not put its feed in doubt.

@@ -230,6 +230,8 @@ def _announced_pubs(peer: Peer) -> dict[FeedId, str]:
 
 def _count_private(peer: Peer) -> int:
     """Return how many messages could be decrypted, not counting those about shares of a key."""
+    # ``received_no > 0`` excludes no row. It turns a scan of the table, which
+    # ``tests/apps/test_plans.py`` refuses, into a search.
     rows = peer.private.views.read(
         "SELECT count(*) FROM private_messages WHERE received_no > 0"
         " AND received_no NOT IN (SELECT received_no FROM private_shares)"

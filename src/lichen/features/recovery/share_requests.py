@@ -113,8 +113,8 @@ class Collected(Hidden, frozen=True):
 def _encode(kind: str, data: bytes) -> str:
     """Write bytes in base32, in which neither case nor punctuation nor white space matters.
 
-    Four bytes of checksum follow the data. The "1" of both marks is not a base32 letter, so
-    ``_find`` cannot mistake data for a mark.
+    Four bytes of checksum follow the data. The "1" in the start and end marks is not in base32, so
+    ``_decode`` cannot mistake data for a mark.
     """
     letters = b32encode(data + sha256(data).digest()[:4]).decode().rstrip("=").lower()
     return " ".join([f"LICHEN-{kind.upper()}-1", *re.findall(".{1,8}", letters), "END-1"])

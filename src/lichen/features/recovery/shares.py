@@ -120,7 +120,7 @@ def _seemingly_moved(peer: Peer, feeds: list[FeedId]) -> set[FeedId]:
     """Return the feeds with a successor that is credible, and that the owner has not dismissed.
 
     That is one whom the owner has accepted, whose claim the old key has signed, or who ``is_near``:
-    known to the owner or to somebody whom they follow.
+    followed by the owner, or followed or accepted by somebody else whom the owner follows.
     """
     network = network_of(peer, peer.id)
     return {feed for feed in feeds if feed in network.successors} | {

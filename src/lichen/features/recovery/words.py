@@ -123,11 +123,11 @@ def split_words(typed: str) -> list[str]:
     for token, word in pairwise(tokens):
         position = int(token) if token.isdecimal() and len(token) <= 2 else 0
         is_numbered_word = 1 <= position <= COUNT and not word.isdecimal()
-        # The first word of the list that follows a number keeps its position. Anything else is
-        # replaced, so that a heading such as "24 words" does not take the place of a word.
+        # A number can occur twice, as in the heading "24 words". So what follows it is replaced
+        # by a later match, unless it is a recovery word.
         if is_numbered_word and numbered.get(position) not in _spellings():
             numbered[position] = word
-    # So few numbers count lines, and not words.
+    # With numbers for at most half of the words, they are taken for line numbers.
     if len(numbered) <= COUNT // 2:
         return unnumbered
     # With all words but not all numbers, a number is the mistake.
@@ -165,7 +165,7 @@ def _tokens(typed: str) -> list[str]:
 def _refuse_unknown(words: list[str]) -> None:
     """Raise ``Mistyped`` for words that are not in the list. Gaps are left to ``_refuse_count``.
 
-    If half or more are unknown, or there are none, the text is taken for something else.
+    An empty list, or one of which half or more is unknown, is taken for some other text.
     """
     unknown = {
         position: word

@@ -1,7 +1,7 @@
 """The request that notes a check of the recovery words, and its result.
 
-The words are the secret key, so they never pass through the API: the caller compares them, and
-names only the id. Automatic backups wait for this note, since the words open them.
+The words are the secret key. The caller compares them itself, and names only the id. Automatic
+backups wait for this note, since the words open them.
 """
 
 from collections.abc import Sequence
