@@ -1,4 +1,9 @@
-"""For peers that are rarely online: a single sync, and bundles of messages in files."""
+"""For peers that are rarely online: a single sync, and bundles of messages in files.
+
+This module only declares the feature. ``lichen --help`` imports it, so it names the feature's code
+with ``later``, which imports on first use. A command's entry has its module, relative to this
+package, and its line of help. ``N_`` marks a text for translation.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

@@ -1,4 +1,12 @@
-"""The requests and results of a single sync and of bundles."""
+"""The requests and results of a single sync and of bundles.
+
+A *sync* connects to the known peers once, and finds out which of them have the owner's newest
+message. A *bundle* is a file that carries messages and blobs (attached files) without a network. It
+answers a *clock file*, in which a friend lists how much they have of each feed.
+
+The commands send these requests, and ``service.py`` answers them. A member that can be ``UNSET`` is
+omitted by a running peer of an older version, and then stays absent in the output of ``--json``.
+"""
 
 from typing import Annotated, Literal
 
@@ -13,6 +21,15 @@ from lichen.node.interface.requests import PathToRead, PathToWrite
 PeerState = Literal[
     "has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"
 ]
+"""How a peer stands towards the owner's feed.
+
+    has-all           it has confirmed the newest message
+    behind            it wants the feed, but has not confirmed the newest message
+    other-branch      it has another version of the feed, which is therefore forked
+    not-replicating   it exchanges feeds, but does not want this one
+    no-feeds          it is connected, but exchanges no feeds, like a room
+    unreachable       it has exchanged no feeds, and has no working connection
+"""
 
 
 class PeerReport(Record, frozen=True):
@@ -21,39 +38,46 @@ class PeerReport(Record, frozen=True):
     id: FeedId
     state: PeerState
     sequence: int
-    """The last own message that it has confirmed, perhaps in an earlier sync."""
+    """The last of the owner's messages that the peer has confirmed, perhaps in an earlier sync."""
     received: int
     sent: int
     reason: str | None
-    """Why it is unreachable."""
+    """Why the peer is unreachable; null in the other states."""
 
 
 class SyncReport(Record, frozen=True):
     """The progress of a sync, as ``lichen sync --json`` prints it."""
 
     outcome: Literal["done", "partly-done", "unreachable"]
+    """``done`` if this peer is caught up, its own feed is not paused as forked, and enough peers
+    and all named ones have its newest message; ``unreachable`` if no peer that keeps feeds was
+    reached.
+    """
     sequence: int
     """The newest own message that is to be delivered."""
     replicas: int
-    """How many peers have confirmed it during this sync."""
+    """How many peers have confirmed that message during this sync."""
     replicas_wanted: int
     lacking: list[FeedId]
-    """The peers named in the request that have not confirmed it."""
+    """The peers named in the request that have not confirmed that message."""
     received: int
     """New messages from others."""
     behind: int
     """Messages that connected peers still offer."""
     is_caught_up: bool
+    """A peer that keeps feeds was reached, and no exchange is unfinished or was broken off."""
     is_timed_out: bool
     peers: list[PeerReport]
     done: bool
+    """This is the last report, whatever its outcome."""
     paused: Pause | UnsetType | None = UNSET
+    """Why publishing is paused: a copied data folder, or a fork of the own feed. Otherwise null."""
     limited_feeds: list[FeedId] | UnsetType = UNSET
     """The feeds that have reached the limit per feed."""
     is_guarded: bool | UnsetType = UNSET
-    """Publishing waits for the own feed to come back."""
+    """Publishing waits for the own feed to come back from other peers, as after a restore."""
     publishing: PublishingState | UnsetType | None = UNSET
-    """Null except in the last report."""
+    """Whether the owner can publish. Null except in the last report."""
 
 
 class ClockFile(Record, frozen=True):
@@ -73,6 +97,7 @@ class WriteReport(msgspec.Struct):
     messages: int = 0
     blobs: int = 0
     bytes: int = 0
+    """The size of the file; 0 until the last report."""
     done: bool = False
 
 
@@ -80,6 +105,7 @@ class Rejection(Record, frozen=True):
     """The first rejected message of a feed."""
 
     author: FeedId | None
+    """Null if the message has no readable author."""
     sequence: int
     reason: str
 
@@ -89,18 +115,20 @@ class ReadReport(msgspec.Struct, rename="camel"):
 
     file: str
     maker: FeedId
-    """Whom the bundle claims to be from."""
+    """Whom the bundle claims to be from. Nothing proves it."""
     recipient: FeedId
     accepted: int = 0
     duplicates: int = 0
     unwanted: int = 0
     """Messages of feeds that this peer does not replicate."""
     gaps: int = 0
-    """Messages that need earlier ones."""
+    """Messages that were left out because this peer lacks earlier ones of their feed."""
     refused: int = 0
     """Invalid messages."""
     forks: int = 0
+    """Feeds that turned out to have two different messages at one position."""
     rejected: list[Rejection] = []
+    """The first invalid message of each feed, for a limited number of feeds."""
     blobs: int = 0
     blobs_refused: int = 0
     """Blobs with a wrong hash."""
@@ -110,6 +138,7 @@ class ReadReport(msgspec.Struct, rename="camel"):
     """The file is truncated or damaged."""
     done: bool = False
     paused: Pause | UnsetType | None = UNSET
+    """As in a sync's report. The bundle may have proved a fork of the own feed."""
 
     @property
     def has_valid_content(self) -> bool:
@@ -149,8 +178,9 @@ class MakeBundle(OwnStreamRequest[WriteReport]):
     clock: PathToRead | None = None
     """The path of the friend's clock file. Give either this or ``recipient``."""
     recipient: str | None = None
-    """The friend's id."""
+    """The friend's id. Without their clock, the bundle has all that they are likely to want."""
     blobs: bool = True
+    """Include pictures and other files."""
     force: bool = False
     """Replace the file if it exists."""
 

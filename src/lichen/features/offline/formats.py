@@ -1,7 +1,17 @@
 """The file formats of clocks and bundles, as described in docs/reference/messages.md.
 
-A bundle is streamed, and the sizes that it claims are checked against limits. Every function here
-blocks on the disk, so call it in a thread.
+A *clock* is a JSON file that lists what a peer has and wants. A friend answers it with a *bundle*
+of messages and blobs (attached files), which is gzipped:
+
+    lichen-bundle 1
+    the ``Head``, as one line of JSON
+    one line of JSON for each message, feed by feed
+    for each blob a line "ID SIZE", then SIZE bytes
+    end
+
+Anybody may have made a file. So a bundle is streamed, and the sizes that it claims are checked
+against limits. ``bundles.py`` decides what to write, and verifies the messages and blobs that are
+read. The functions that read or write block on the disk, so call them in a thread.
 """
 
 import gzip
@@ -24,15 +34,15 @@ from lichen.system.files import atomic_file
 from lichen.words import N_
 
 CLOCK_BYTES_MAX = 32 * 1024 * 1024
-"""Enough for 200,000 feeds, even in UTF-16."""
+"""A clock file, or a bundle's header: enough for 200,000 feeds, even in UTF-16."""
 LINE_BYTES_MAX = 128 * 1024
 """A line of a bundle: several times the largest valid message."""
 
-_GZIP = b"\x1f\x8b"
-_NAME = b"lichen-bundle "
-_FIRST_LINE = _NAME + b"1\n"
+_GZIP_MAGIC = b"\x1f\x8b"
+_FORMAT_NAME = b"lichen-bundle "
+_FIRST_LINE = _FORMAT_NAME + b"1\n"
 _LAST_LINE = b"end\n"
-_BROKEN = (EOFError, zlib.error, gzip.BadGzipFile)
+_GZIP_ERRORS = (EOFError, zlib.error, gzip.BadGzipFile)
 
 
 class Clock(msgspec.Struct, frozen=True):
@@ -40,13 +50,19 @@ class Clock(msgspec.Struct, frozen=True):
 
     format: Literal["lichen-clock 1"]
     id: FeedId
+    """The peer that the clock describes. Nothing proves it."""
     network: str
+    """A hash of the keys of the peer's Scuttlebutt network."""
     hops: Annotated[int, msgspec.Meta(ge=0, le=HOPS_LIMIT)]
+    """Up to how many follows away the peer wants feeds."""
     feeds: dict[FeedId, Annotated[int, msgspec.Meta(ge=0)]] = {}
+    """The last sequence that the peer has of each feed that it wants; 0 for none."""
     contacts: dict[FeedId, Annotated[int, msgspec.Meta(ge=-2, le=1)]] = {}
-    """Its public follows and blocks, since its feed may not have reached the other side."""
+    """The peer's public contacts, since its feed may not have reached the other side: 1 is a
+    follow, -1 a block, and -2 neither any more.
+    """
     blobs: list[BlobId] = []
-    """The linked blobs that it lacks."""
+    """The blobs that the peer's messages link, and that it lacks."""
 
 
 class Head(msgspec.Struct, frozen=True):
@@ -69,7 +85,10 @@ class BrokenBundleError(Exception):
 
 @contextmanager
 def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
-    """Open a file that is renamed into place once it is durable. Raises ApiError."""
+    """Open a file that is renamed into place once it is durable. Raises ApiError.
+
+    If the block raises, ``path`` stays as it was. ``is_replacing`` allows an existing file there.
+    """
     refuse_reserved_name(path)
     try:
         if path.exists() and not path.is_file():
@@ -88,7 +107,7 @@ def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[IO[bytes]]:
+def _open_to_read(path: Path) -> Iterator[IO[bytes]]:
     try:
         if not path.is_file():
             raise no_file(path)
@@ -106,12 +125,13 @@ def write_clock(path: Path, clock: Clock, *, is_replacing: bool) -> None:
 
 def read_clock(path: Path) -> Clock:
     """Return the clock in a clock file, or in the header of a bundle. Raises ApiError."""
-    with _opened(path) as file:
-        if file.read(len(_GZIP)) == _GZIP:
+    with _open_to_read(path) as file:
+        if file.read(len(_GZIP_MAGIC)) == _GZIP_MAGIC:
             return read_head(path).clock
         file.seek(0)
         data = file.read(CLOCK_BYTES_MAX)
     try:
+        # The file may have been saved in another encoding, which ``decode_text`` recognises.
         clock = msgspec.json.decode(decode_text(data), type=Clock)
     except TextError, msgspec.DecodeError, RecursionError:
         clock = None
@@ -127,7 +147,11 @@ def read_clock(path: Path) -> Clock:
 def write_bundle(
     file: IO[bytes], head: Head, pieces: Iterable[list[bytes] | Blob]
 ) -> Generator[None]:
-    """Write runs of messages, then blobs; yields after each."""
+    """Write a bundle, pausing after each piece so that the caller can report progress.
+
+    A piece is a list of message texts, or a blob. The caller must put the blobs last, and run the
+    generator to its end: without the last line, the bundle counts as cut off.
+    """
     with gzip.GzipFile("", "wb", compresslevel=1, fileobj=file, mtime=0) as packed:
         packed.write(_FIRST_LINE + msgspec.json.encode(head) + b"\n")
         for piece in pieces:
@@ -141,20 +165,21 @@ def write_bundle(
 
 def read_head(path: Path) -> Head:
     """Return the header of a bundle. Raises ApiError."""
-    with _opened(path) as file:
-        if not _GZIP.startswith(file.read(len(_GZIP))):
+    with _open_to_read(path) as file:
+        # A file that ends within the magic bytes counts as cut off, not as another kind of file.
+        if not _GZIP_MAGIC.startswith(file.read(len(_GZIP_MAGIC))):
             raise _no_bundle(path)
         file.seek(0)
         try:
             with gzip.open(file) as packed:
-                first = packed.readline(LINE_BYTES_MAX)
-                if first and not first.startswith(_NAME):
+                first_line = packed.readline(LINE_BYTES_MAX)
+                if first_line and not first_line.startswith(_FORMAT_NAME):
                     raise _no_bundle(path)
-                if first and first != _FIRST_LINE:
-                    words = N_("{path} needs a newer version of Lichen.", path=path)
-                    raise ApiError("invalid", words)
+                if first_line and first_line != _FIRST_LINE:
+                    message = N_("{path} needs a newer version of Lichen.", path=path)
+                    raise ApiError("invalid", message)
                 head = msgspec.json.decode(packed.readline(CLOCK_BYTES_MAX), type=Head)
-        except (*_BROKEN, ValueError, msgspec.DecodeError, RecursionError) as error:
+        except (*_GZIP_ERRORS, ValueError, msgspec.DecodeError, RecursionError) as error:
             raise broken_error(path, "invalid") from error
     if not all(map(is_feed_id, (head.recipient, head.clock.id))):
         raise broken_error(path, "invalid")
@@ -162,26 +187,34 @@ def read_head(path: Path) -> Head:
 
 
 def read_pieces(path: Path) -> Generator[bytes | Blob]:
-    """Yield each message and blob after the head. Raises ``BrokenBundleError``, ApiError."""
-    with _opened(path) as file, gzip.open(file) as packed:
+    """Yield each message's text and each blob. Raises ``BrokenBundleError``, ApiError.
+
+    All that precedes the damage is yielded before ``BrokenBundleError`` is raised.
+    """
+    with _open_to_read(path) as file, gzip.open(file) as packed:
         try:
+            # Skip the first line and the header, which ``read_head`` checks.
             packed.readline(LINE_BYTES_MAX)
             packed.readline(CLOCK_BYTES_MAX)
             while (line := packed.readline(LINE_BYTES_MAX)) != _LAST_LINE:
+                # The file has ended early, or the line is too long.
                 if not line.endswith(b"\n"):
                     raise BrokenBundleError
                 yield line[:-1] if line.startswith(b"{") else _read_blob(line, packed)
             if packed.read(1):  # reading to the end also compares the checksum
                 raise BrokenBundleError
-        except (*_BROKEN, ValueError) as error:
+        except (*_GZIP_ERRORS, ValueError) as error:
             raise BrokenBundleError from error
 
 
 def _read_blob(line: bytes, packed: gzip.GzipFile) -> Blob:
-    blob, size = line.decode().split()
-    if not is_blob_id(blob) or not 0 <= int(size) < BLOB_LIMIT_MAX << 20:
+    """Read the blob that a line announces. If the file ends early, its data is too short."""
+    blob_id, size = line.decode().split()
+    # A blob is read into memory whole. The limit is in MiB, and the highest that a peer can be set
+    # to.
+    if not is_blob_id(blob_id) or not 0 <= int(size) < BLOB_LIMIT_MAX << 20:
         raise BrokenBundleError
-    return Blob(blob, packed.read(int(size)))
+    return Blob(blob_id, packed.read(int(size)))
 
 
 def _no_bundle(path: Path) -> ApiError:
@@ -193,7 +226,7 @@ def _no_bundle(path: Path) -> ApiError:
 
 
 def broken_error(path: Path, slug: str) -> ApiError:
-    """Return the error for a truncated or damaged bundle."""
+    """Return the error for a truncated or damaged bundle. ``slug`` decides the exit code."""
     return ApiError(
         slug,
         N_("{path} is cut off or damaged.", path=path),

@@ -1,4 +1,10 @@
-"""Methods for syncing once and for offline exchange. Streams end with a ``done`` record."""
+"""Methods for syncing once and for offline exchange. Streams end with a ``done`` record.
+
+A *clock* file lists how much a peer has of each feed, and a *bundle* is a file with the messages
+and blobs that a friend lacks. These functions answer the requests in ``api.py``: they check them,
+and leave the work to ``sync.py`` and ``bundles.py``. ``aclosing`` ends that work at once if the
+caller stops reading a stream.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -48,6 +54,8 @@ async def make_bundle(service: Service, request: api.MakeBundle) -> AsyncIterato
     """Write a bundle. Raises ApiError."""
     friend = await asyncio.to_thread(_friends_clock, service.context, request)
     refuse_blocked(service.context, friend.id)
+    # Only verified messages are passed on, so wait for the audit, which verifies signatures in the
+    # background.
     await asyncio.wrap_future(service.store.wait_audited())
     writer = BundleWriter(service, Path(request.path), friend, await replicated_feeds(service))
     work = writer.run(has_blobs=request.blobs, is_replacing=request.force)
@@ -57,12 +65,17 @@ async def make_bundle(service: Service, request: api.MakeBundle) -> AsyncIterato
 
 
 def _friends_clock(context: Context, request: api.MakeBundle) -> Clock:
+    """Return the clock that the request names, or an empty one if it names only a recipient.
+
+    With an empty clock, the writer estimates what the friend wants, and sends these feeds from
+    their start.
+    """
     hint = N_("Your friend makes one with: lichen bundle clock FILE")
     if request.clock is None and is_feed_id(request.recipient):
         return Clock("lichen-clock 1", request.recipient, network_of(context), HOPS_DEFAULT)
     if request.clock is None or request.recipient is not None:
-        words = N_("Give either the name of your friend (--for) or their clock file (--clock).")
-        raise ApiError("usage", words, hint)
+        message = N_("Give either the name of your friend (--for) or their clock file (--clock).")
+        raise ApiError("usage", message, hint)
     clock = read_clock(Path(request.clock))
     refuse_other_network(context, clock, Path(request.clock))
     if clock.id == context.keyring.id:
@@ -71,7 +84,10 @@ def _friends_clock(context: Context, request: api.MakeBundle) -> Clock:
 
 
 async def read_bundle(service: Service, request: api.ReadBundle) -> AsyncIterator[api.ReadReport]:
-    """Import a bundle. Raises ApiError."""
+    """Import a bundle. Raises ApiError.
+
+    Of a damaged bundle, the valid part is imported and reported first, and the error follows.
+    """
     path = Path(request.path)
     head = await asyncio.to_thread(read_head, path)
     refuse_other_network(service.context, head.clock, path)

@@ -1,4 +1,10 @@
-"""Messages over radio: modems, consent and the airtime ledger."""
+"""Messages over radio: modems, consent and the airtime ledger.
+
+With a radio modem, a peer exchanges messages with its neighbours while the internet is down. This
+module only declares the feature. Every peer imports it, but most have no modem, so it names the
+feature's code with ``later``, which imports on first use. While ``is_used`` is false, the running
+part ``Radios`` is not started, and ``broadcast`` is not asked what the modems send.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -11,7 +17,10 @@ if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
 SETTING = "radio"
-"""The list of modems. It stays when the last one is removed, as the sign that one was used."""
+"""The setting with the list of modems.
+
+It stays as an empty list when the last one is removed, as the sign that airtime may have been used.
+"""
 
 
 def has_radio(service: "Service") -> bool:
@@ -20,7 +29,10 @@ def has_radio(service: "Service") -> bool:
 
 
 def radios_of(service: "Service") -> "Radios":
-    """Return the modems of a peer, for modules that every peer imports."""
+    """Return the modems of a peer, importing their code only now.
+
+    It is for the modules that peers without a modem import too, such as the pages.
+    """
     from lichen.features.radio.radios import Radios  # noqa: PLC0415 (most peers have no modem)
 
     return Radios.of(service)

@@ -1,4 +1,16 @@
-"""The requests and results of radio. Every web app imports them, so they import no modem."""
+"""The requests and results of radio. Every web app imports them, so they import no modem.
+
+A *station* is a peer with a radio modem. *Airtime* is how long the modem transmits. The law limits
+it on many frequencies, so each modem has a *budget*: its ``duty``, a percentage of any hour. An
+author's messages go on air only with their *consent*, which is a public message in their feed.
+
+Modems speak the KISS protocol. A LoRa board is described by spreading factor, bandwidth and coding
+rate, and any other modem by its bit rate. MeshCore is a firmware for LoRa boards that saves no
+settings, so Lichen sets such a board up itself.
+
+The commands and the page send these requests, and show the results with the ``describe`` methods.
+``service.py`` answers them.
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -14,9 +26,12 @@ from lichen.words import N_, N_many, Words, parse_phrase
 BAUD = 115_200
 """The usual speed of the serial port of a LoRa board."""
 KEYING_MS = 450
-"""What Dire Wolf adds to each transmission."""
+"""What the software modem Dire Wolf adds to each transmission, besides the data."""
 _BACKLOG_MIN = 10
-"""So many old messages take about an hour with a share of 1 %."""
+"""From this many waiting messages on, a faster way is suggested.
+
+So many old messages take about an hour with a share of 1 %.
+"""
 _EXACT_BITRATE_MIN = 1200
 """Below this, a bit rate alone is counted as the slowest LoRa settings that it can mean."""
 _STATES = {
@@ -25,6 +40,7 @@ _STATES = {
     "ready": N_("Ready."),
     "listening": N_("Only listening."),
 }
+"""The text for each state except ``failed``, for which the fault is shown."""
 _REASONS = {
     "queued": N_("Being sent."),
     "budget": N_("Waiting for airtime."),
@@ -39,18 +55,24 @@ class Setup(Record, frozen=True):
     """The settings of one modem."""
 
     device: str
+    """A serial port, or ``HOST:PORT``. It identifies the modem."""
     bitrate: int
+    """The speed on air, in bit/s."""
     duty: float
     """The percentage of any hour in which it may send; 0 for listening only."""
     call: str = ""
+    """The call sign on amateur bands, or "". With one, nothing encrypted is sent."""
     baud: int = BAUD
+    """The speed of the serial port."""
     keying_ms: int = KEYING_MS
+    """The milliseconds that each transmission takes besides its data."""
     spreading_factor: int = 0
     """0 for a modem with a bit rate alone, as are ``bandwidthKhz`` and ``codingRate``."""
     bandwidth_khz: float = 0
     coding_rate: int = 0
     """5 for 4/5, up to 8 for 4/8."""
     meshcore: bool = False
+    """Whether it is a board with MeshCore's KISS firmware."""
     frequency_mhz: float = 0
     """What a MeshCore board is set to; 0 for other modems."""
 
@@ -74,9 +96,11 @@ class StationHeard(Record, frozen=True):
     """Another station. It can claim any number and call sign."""
 
     number: int
+    """The number that the station has drawn at random at its start."""
     call: str
     heard_at: float
     frames: int
+    """How many of its frames were heard."""
 
     @property
     def name(self) -> str:
@@ -94,7 +118,7 @@ class Waiting(Record, frozen=True):
     """``queued``, ``budget``, ``modem``, ``withheld``, ``too-far`` or ``unanswered``."""
 
     def describe(self, words: Words, now: float) -> str:
-        """Return how many wait, for how long, and why."""
+        """Return a text that says how many messages wait, for how long, and why."""
         time = words.duration(now - self.since)
         text = N_many(
             "{n} message has waited for {time}.",
@@ -120,8 +144,9 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
     """The seconds used in the last hour, of ``airtimeSMax``."""
     airtime_s_max: float
     is_airtime_unknown: bool
+    """The record of the last hour is missing, as after a restore, so all airtime counts as used."""
     resumes_at: float | None = None
-    """When the next message that waits for airtime can be sent."""
+    """When the next message that waits for airtime can be sent; null if none waits for it."""
     has_airtime: bool = False
     """Whether the rest of the airtime is enough for a frame."""
     stations: tuple[StationHeard, ...] = ()
@@ -130,27 +155,31 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
     frames_sent: int = 0
     frames_heard: int = 0
     frames_foreign: int = 0
+    """Noise, and frames of other protocols or versions."""
 
     def describe(self, words: Words) -> str:
-        """Return the state."""
+        """Return the translated fault, or else the translated state."""
         return words.translate(parse_phrase(self.phrase) or _STATES[self.state])
 
     def summarize(self, words: Words) -> str:
         """Return the state, with the numbers of stations and of waiting messages."""
-        count = sum(each.count for each in self.outgoing + self.incoming)
+        count = sum(backlog.count for backlog in self.outgoing + self.incoming)
         heard = N_many("{n} station heard.", "{n} stations heard.", len(self.stations))
         waiting = N_many("{n} message is waiting.", "{n} messages are waiting.", count)
+        # A sentence is left out if its number is 0.
         texts = [words.translate(text) for text in (heard, waiting) if text.n]
         return " ".join([self.describe(words), *texts])
 
     def describe_airtime(self, words: Words) -> str:
         """Return how much of the budget is used, and when sending resumes."""
         used = round(self.airtime_s)
-        most = round(self.airtime_s_max)
-        texts = [N_("Airtime in the last hour: {used} of {most} seconds.", used=used, most=most)]
+        budget = round(self.airtime_s_max)
+        texts = [N_("Airtime in the last hour: {used} of {most} seconds.", used=used, most=budget)]
         if self.is_airtime_unknown:
             texts = [N_("The airtime of the last hour is unknown, so all of it counts as used.")]
         if self.resumes_at is not None:
+            # Old messages may use only a part of the budget, so they can wait although a frame
+            # would fit.
             if self.has_airtime:
                 texts.append(N_("The rest is kept for new messages."))
             time = words.time_of_day(self.resumes_at)
@@ -197,7 +226,8 @@ class AddRadio(OwnRequest[AddedModem]):
     duty: Number | str = ""
     """The percentage of any hour in which it may send."""
     listen_only: bool = False
-    call_sign: str = msgspec.field(default="", name="call")  # ``call`` sends a request
+    # Not named ``call``, which is the method that sends a request.
+    call_sign: str = msgspec.field(default="", name="call")
     """The call sign, on amateur radio bands."""
     baud: Number | str = BAUD
     """The speed of the serial port."""
@@ -222,6 +252,7 @@ class AddRadio(OwnRequest[AddedModem]):
         return super().parse([{**texts, **flags}])
 
 
+# Unknown members are refused: a misspelt ``device`` would otherwise remove the only modem.
 class RemoveRadio(OwnRequest[Setup], forbid_unknown_fields=True):
     """Remove a modem, and return its settings."""
 

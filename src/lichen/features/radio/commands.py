@@ -1,4 +1,13 @@
-"""``radio``: add and remove modems, consent to radio, and show what the stations do."""
+"""``radio``: add and remove modems, consent to radio, and show what the stations do.
+
+A *station* is a peer with a radio modem, which speaks the KISS protocol. Its *duty* is the
+percentage of any hour in which it may send; 0 means listening only. No station sends an author's
+messages without their *consent*, a public message in their feed. On amateur bands a station needs a
+*call sign*, and then sends nothing encrypted.
+
+Settings are passed on as the user typed them, because the peer reads and checks them, for the web
+page too. The docstrings of the commands are their help texts.
+"""
 
 import time
 from collections.abc import Iterator
@@ -75,7 +84,8 @@ async def add_command(
     """Add a KISS modem, or change its settings. DEVICE is a serial port or HOST:PORT."""
     request = api.AddRadio(
         device=device,
-        # A running peer that knows no LoRa must refuse, and not go by the bit rate.
+        # A running peer of an older version, which knows no LoRa settings, must refuse the request
+        # instead of counting airtime by the bit rate.
         bitrate="" if spreading_factor or meshcore else bitrate,
         spreading_factor=spreading_factor,
         bandwidth_khz=bandwidth,
@@ -94,6 +104,7 @@ async def add_command(
     out = session.out
     out.value(added, added.device)
     out.flush()
+    # The warnings concern only a modem that sends.
     if added.duty:
         out.info(WORDS.translate(texts.CARRIES))
         if added.meshcore:
@@ -102,7 +113,7 @@ async def add_command(
             count = texts.count_encrypted(added.encrypted)
             out.alert(f"{WORDS.translate(texts.WAITS_BEHIND)} {WORDS.translate(count)}")
         if not status.is_allowed:
-            out.info(_not_allowed())
+            out.info(_not_allowed_text())
     out.info(_("To see whether the modem works: lichen radio status"))
 
 
@@ -120,6 +131,7 @@ async def remove_command(session: Session, device: str) -> None:
 async def allow_command(session: Session, withdraw: bool, yes: bool) -> Exit:
     """Publish your consent that any station may send your messages. You need no modem."""
     out = session.out
+    # What was on air cannot be recalled, so consent needs an explicit yes.
     if not withdraw:
         show = out.info if yes else out.warning
         show("\n".join(map(WORDS.translate, texts.DISCLOSURES)))
@@ -143,29 +155,38 @@ async def status_command(session: Session) -> None:
             out.line_of_json(status)
             return
         names = Names(client)
-        await names.learn(w.feed for each in status.modems for w in each.outgoing + each.incoming)
-    out.text(WORDS.translate(texts.ALLOWED) if status.is_allowed else _not_allowed())
+        await names.learn(
+            backlog.feed for modem in status.modems for backlog in modem.outgoing + modem.incoming
+        )
+    out.text(WORDS.translate(texts.ALLOWED) if status.is_allowed else _not_allowed_text())
     for modem in status.modems:
-        out.text("\n" + "\n  ".join(_lines(modem, names, out)))
+        out.text("\n" + "\n  ".join(_modem_lines(modem, names, out)))
     if not status.modems:
         out.text(_("No modem. To add one: lichen radio add"))
 
 
-def _not_allowed() -> str:
+def _not_allowed_text() -> str:
     return f"{WORDS.translate(texts.NOT_ALLOWED)} {_('See: lichen radio allow')}"
 
 
-def _lines(modem: api.ModemStatus, names: Names, out: Output) -> Iterator[str]:
+def _modem_lines(modem: api.ModemStatus, names: Names, out: Output) -> Iterator[str]:
     now = time.time()
     title = safe_line(f"{modem.device} {modem.call}")
     yield f"{out.style(title, 'bold')}  {modem.signal}  {modem.describe(WORDS)}"
     if modem.duty:
         yield modem.describe_airtime(WORDS)
     if modem.state != "stopped":
-        heard = [f"{each.name} ({WORDS.ago(each.heard_at, now)})" for each in modem.stations]
+        heard = [
+            f"{station.name} ({WORDS.ago(station.heard_at, now)})" for station in modem.stations
+        ]
+        # Call signs come from the air, so ``safe_line`` keeps their control characters from the
+        # terminal.
         yield f"{_('Stations heard')}: {safe_line(', '.join(heard)) or '-'}"
     for title, waiting in (_("To send"), modem.outgoing), (_("To receive"), modem.incoming):
-        yield from (f"{title}: {names.name(w.feed)}: {w.describe(WORDS, now)}" for w in waiting)
+        yield from (
+            f"{title}: {names.name(backlog.feed)}: {backlog.describe(WORDS, now)}"
+            for backlog in waiting
+        )
 
 
 radio_command = command_group(

@@ -1,4 +1,17 @@
-"""The log as the stations see it: what they may take from the air, and what they may send."""
+"""The log as the stations see it: what they may take from the air, and what they may send.
+
+A *station* decides what one radio modem transmits. It does no I/O, and reads the log through
+``StationFeeds``. On air, a feed is named by its *tag*, four bytes of a hash that several feeds may
+share. A message is *packed*: compressed, and without what the receiver can restore from the
+previous message.
+
+A station takes only the feeds that this peer *replicates*, as chosen by the *core*, which runs
+replication over connections. Of these it sends only verified messages that their author's consent
+to radio covers (``consent.py``). Frames are not authenticated, so a bad message from the air is
+dropped without blaming anybody or ending a feed.
+
+``Radios`` keeps one ``Replicated`` for all modems, and each ``Transceiver`` has a ``StationFeeds``.
+"""
 
 import asyncio
 import re
@@ -20,6 +33,7 @@ from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
 
 _find_box = re.compile(rb"[A-Za-z0-9+/=]{40}\.box").search
+"""Finds the end of a ciphertext (``.box`` or ``.box2``) anywhere in a message's text."""
 
 
 def is_encrypted(stored: Stored) -> bool:
@@ -34,30 +48,36 @@ class Replicated:
         self.consents = consents
         self._context = context
         self._wanted: list[FeedId] = []
+        """The core's list of wanted feeds, as of the last ``changes``."""
         self._tags: dict[FeedId, bytes] = {}
-        self._tagged: dict[bytes, list[FeedId]] = {}
+        self._feeds_by_tag: dict[bytes, list[FeedId]] = {}
         self.known: dict[FeedId, tuple[bool, int, int]] = {}
-        """The state of the feeds that matter to stations: with consent, or heard on air."""
+        """The last ``_state`` of the feeds that matter to stations: those whose author has ever
+        consented, and those heard on air.
+        """
 
     def __contains__(self, feed: FeedId) -> bool:
+        """Return whether a feed is wanted, and not stopped by a quota, a fork or a block."""
         context = self._context
         core = context.shell.core
         return feed in self._tags and not (
             core.is_paused(feed)
             or context.store.log.is_forked(feed)
-            or core.is_stopped_by_block(feed)  # ``wanted`` follows later
+            or core.is_stopped_by_block(feed)  # the list of wanted feeds changes only later
         )
 
     def tagged(self, tag: bytes) -> list[FeedId]:
-        """Return the feeds with a tag, and report their changes from now on."""
-        feeds = [feed for feed in self._tagged.get(tag, ()) if feed in self]
+        """Return the replicated feeds with a tag, and include them in ``changes`` from now on."""
+        feeds = [feed for feed in self._feeds_by_tag.get(tag, ()) if feed in self]
         for feed in feeds:
             if feed not in self.known:
                 self.known[feed] = self._state(feed)
         return feeds
 
     def sendable(self, feed: FeedId) -> int:
-        """Return the last sequence that may go on air."""
+        """Return the last sequence that may go on air; 0 for none."""
+        # The shell answers 0 for the own feed while that is forked, or may be incomplete after a
+        # restore.
         is_passed_on = feed in self and self._context.shell.sendable(feed) > 0
         return self.consents.covered(feed) if is_passed_on else 0
 
@@ -68,20 +88,25 @@ class Replicated:
         if (wanted := self._context.shell.core.wanted()) != self._wanted:
             self._wanted = wanted
             for feed in self._tags.keys() - wanted:
-                self._tagged[self._tags.pop(feed)].remove(feed)
+                self._feeds_by_tag[self._tags.pop(feed)].remove(feed)
             for feed in set(wanted).difference(self._tags):
                 tag = self._tags[feed] = tag_of(feed)
-                self._tagged.setdefault(tag, []).append(feed)
+                self._feeds_by_tag.setdefault(tag, []).append(feed)
         before = self.known
         self.known = {feed: self._state(feed) for feed in (*before, *self.consents.changes)}
         return [feed for feed, state in self.known.items() if state != before.get(feed)]
 
     def _state(self, feed: FeedId) -> tuple[bool, int, int]:
+        """Return whether a feed is replicated, and its last stored and last sendable sequence."""
         return feed in self, self._context.store.log.received(feed), self.sendable(feed)
 
 
 class StationFeeds:
-    """The port ``Feeds`` of one station. With ``is_plain`` it refuses what is encrypted."""
+    """The log for one station: the protocol ``Feeds``, and ``store`` for what it has heard.
+
+    ``is_plain`` is for a station with a call sign, which must send nothing encrypted on amateur
+    bands.
+    """
 
     def __init__(self, context: Context, replicated: Replicated, *, is_plain: bool) -> None:
         self._context = context
@@ -101,10 +126,14 @@ class StationFeeds:
         return self._replicated.sendable(feed)
 
     def packed(self, feed: FeedId, sequence: int) -> bytes | None:
-        """Return a packed message, or None if it is not covered, encrypted or damaged."""
+        """Return a packed message, or None if this station must not or cannot send it.
+
+        That is so if the message is not sendable or is damaged, or is encrypted and ``is_plain`` is
+        set.
+        """
         with suppress(StoreError):
             if 0 < sequence <= self.sendable(feed):
-                stored = self._intact(feed, sequence)
+                stored = self._read_intact(feed, sequence)
                 if not (self._is_plain and is_encrypted(stored)):
                     return pack(stored.data, self._previous(feed, sequence))
         return None
@@ -120,23 +149,32 @@ class StationFeeds:
             raw = None if text is None else context.format.parse(text)
             if raw is None or isinstance(raw, Rejected) or raw.author != feed:
                 return
-            # Chained here, since the store would take another branch as the proof of a fork.
+            # Check here that it follows the previous message, since the store would take another
+            # branch as the proof of a fork.
             state = None if previous is None else FeedState(sequence - 1, previous.key)
             if isinstance(chained := context.format.chain(raw, state), Rejected):
                 return
             result = await asyncio.wrap_future(context.store.ingest([chained], verifies_all=True))
+            # ``ELSEWHERE`` says that an own message was received, and not published here. The peer
+            # then pauses publishing, because its copy of the own feed may be incomplete.
             source = ELSEWHERE if feed == context.keyring.id else None
+            # Rejections are withheld from the core: anybody can have sent the frame.
             context.shell.ingested(msgspec.structs.replace(result, rejected=()), source)
 
     def _previous(self, feed: FeedId, sequence: int) -> Previous | None:
+        """Return what packing needs of the message before ``sequence``; None for a first one."""
         if sequence == 1:
             return None
-        stored = self._intact(feed, sequence - 1)
+        stored = self._read_intact(feed, sequence - 1)
         timestamp = decode_value(stored.data)["timestamp"]
         assert isinstance(timestamp, int | float), "the message is valid"
         return Previous(stored.key, float(timestamp))
 
-    def _intact(self, feed: FeedId, sequence: int) -> Stored:
+    def _read_intact(self, feed: FeedId, sequence: int) -> Stored:
+        """Return a stored message. Raises ``StoreReadFailed`` if it is missing or damaged.
+
+        A text that does not hash to its id is also reported to the store's health.
+        """
         store = self._context.store
         stored = store.log.at(feed, sequence)
         if stored is not None:

@@ -1,10 +1,15 @@
 """The connection with a KISS modem, on a serial port or over TCP, which resumes by itself.
 
-A frame is written at once or dropped, because its airtime is counted for the time of ``send``.
-What the system still holds for a modem that is lost or stuck is discarded.
+KISS is the protocol that passes *frames* (radio packets) to and from a modem. A *line* is the open
+serial port or TCP connection. ``Transceiver`` owns a ``Modem``, and decides what it sends.
 
-KISS is neither encrypted nor authenticated, so it never goes through a proxy. With a proxy, only
-``localhost`` and private IP addresses are dialled, and no other name is resolved.
+*Airtime*, for which the modem transmits, is limited by law, and is counted for the time of
+``send``. So a frame is written at once or dropped, and what the system still holds for a modem that
+is lost or stuck is discarded.
+
+KISS is neither encrypted nor authenticated, so it never goes through a proxy such as Tor. If the
+owner has set one, only ``localhost`` and private IP addresses are dialled, and no other name is
+resolved.
 """
 
 import asyncio
@@ -37,7 +42,7 @@ READ_BYTES_MAX = 4096
 PAUSE_S = 0.01  # after each read and each frame: a flood waits in the system's buffer, not in ours
 KEEPALIVE_S = 15  # a modem on the network that lost its power is noticed after twice this
 
-_ERRORS_IN_WORDS = {
+_ERRNO_BY_TEXT = {
     "FileNotFoundError(": errno.ENOENT,  # Windows
     "PermissionError(": errno.EBUSY,  # Windows, where a port has one user at a time
     "exclusively lock": errno.EBUSY,
@@ -49,8 +54,9 @@ _ERRORS_IN_WORDS = {
 def parse_device(text: str) -> str:
     """Return the normal form of a serial port or of HOST:PORT. Raises ApiError."""
     text = text.strip()
-    if address := _split_address(text.removeprefix("tcp://")):
+    if address := _host_and_port(text.removeprefix("tcp://")):
         return join_host(*address)
+    # A port on Windows: ``COM3``, ``com3:`` or ``\\.\COM3``.
     if port := re.fullmatch(r"(?:\\\\\.\\)?(COM[0-9]+):?", text, re.IGNORECASE):
         text = port[1].upper()
     elif not text.startswith("/") or not text.isprintable():
@@ -64,7 +70,8 @@ def parse_device(text: str) -> str:
     return text
 
 
-def _split_address(text: str) -> tuple[str, int] | None:
+def _host_and_port(text: str) -> tuple[str, int] | None:
+    """Return the parts of ``HOST:PORT`` or ``[IPV6]:PORT``; None for an onion or anything else."""
     match = re.fullmatch(r"(?:\[(.+)\]|([^:]+)):([0-9]{1,5})", text)
     if match is None:
         return None
@@ -82,7 +89,12 @@ class _NotLocalError(OSError):
 
 
 class Modem:
-    """One modem. ``on_change`` is called when ``is_ready`` or ``fault`` has changed."""
+    """One modem, which is opened again whenever it is lost.
+
+    ``call`` is the call sign to put before each frame, or "". ``on_frame`` gets each frame that is
+    heard, with its sender's call sign or "". ``on_change`` is called when ``is_ready`` or ``fault``
+    has changed. ``route`` says whether a proxy is set.
+    """
 
     def __init__(
         self,
@@ -96,16 +108,22 @@ class Modem:
     ) -> None:
         self.is_ready = False
         self.fault: Phrase | None = None
+        """Why the modem does not work, for people to read; None if nothing is wrong."""
         self.outcome: Outcome | None = "sent"
-        """What became of the last frame, or None until it ends. Plain KISS reports nothing."""
+        """What became of the last frame, or None until it ends.
+
+        Only a MeshCore board reports that, so with plain KISS it stays "sent".
+        """
         self._was_opened = False
+        """The current attempt has opened the line, so an error means that the modem was lost."""
         self._device = device
         self._baud = baud
         self._header = kiss.encode_header(call)
         self._route = route
         self._on_frame = on_frame
         self._on_change = on_change
-        self._next: asyncio.Future[bytes] | None = None
+        self._next_frame: asyncio.Future[bytes] | None = None
+        """``send`` resolves it with the bytes to write. It stays done until they are written."""
         self._task: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
 
@@ -123,16 +141,20 @@ class Modem:
             await self._closing
 
     def send(self, frame: bytes, on_sent: Callable[[bytes], None] | None = None) -> bool:
-        """Write a frame; return False if the modem is absent or has not taken the last one yet."""
-        if not self.is_ready or self._next is None or self._next.done():
+        """Write a frame; return False if the modem is absent or has not taken the last one yet.
+
+        ``on_sent`` is called at once with a frame that is accepted, since plain KISS confirms
+        nothing.
+        """
+        if not self.is_ready or self._next_frame is None or self._next_frame.done():
             return False
-        self._next.set_result(kiss.encode_frame(self._header + frame))
+        self._next_frame.set_result(kiss.encode_frame(self._header + frame))
         if on_sent:
             on_sent(frame)
         return True
 
     async def _keep_open(self) -> None:
-        address = _split_address(self._device)
+        address = _host_and_port(self._device)
         while True:
             self._was_opened = False
             try:
@@ -145,6 +167,7 @@ class Modem:
             except Exception:
                 self.outcome = self.outcome or "lost"
                 self._report(N_("This is a bug in Lichen."), is_ready=False)
+                # ``Loops`` logs the error, and calls this function again.
                 raise
             await asyncio.sleep(RETRY_S)
 
@@ -158,15 +181,18 @@ class Modem:
             tasks = [asyncio.create_task(work(line)) for work in (self._write, self._read)]
             await asyncio.gather(*tasks)
         finally:
+            # In a task of its own, which ``close`` waits for: a cancellation must not leave the
+            # port open.
             self._closing = asyncio.create_task(_release(line, tasks))
             await asyncio.shield(self._closing)
 
     def _begin(self) -> None:
-        self._next = asyncio.get_running_loop().create_future()
+        """Prepare for a line that has just opened. A plain modem is ready at once."""
+        self._next_frame = asyncio.get_running_loop().create_future()
         self._report(None, is_ready=True)
 
     def _receive_reply(self, reply: bytes) -> None:
-        """Ignore a hardware frame."""
+        """Handle what the modem says itself, rather than what it has heard. For subclasses."""
 
     async def _read(self, line: Line) -> None:
         reader = kiss.KissReader()
@@ -180,9 +206,9 @@ class Modem:
             await asyncio.sleep(PAUSE_S)
 
     async def _write(self, line: Line) -> None:
-        while self._next is not None:
-            await line.write(await self._next)
-            self._next = asyncio.get_running_loop().create_future()
+        while self._next_frame is not None:
+            await line.write(await self._next_frame)
+            self._next_frame = asyncio.get_running_loop().create_future()
 
     def _report(self, fault: Phrase | None, *, is_ready: bool) -> None:
         if (self.is_ready, self.fault) != (is_ready, fault):
@@ -191,10 +217,12 @@ class Modem:
             asyncio.get_running_loop().call_soon(self._on_change)
 
     def _explain(self, error: Exception) -> Phrase:
+        """Return the text for an error that has ended the line, or kept it from opening."""
         if isinstance(error, ImportError):
             return _needs_pyserial()
         if isinstance(error, _NotLocalError):
             return N_("With a proxy, the modem needs an IP address of your local network.")
+        # macOS may have denied access to the local network.
         if isinstance(error, MaybeDeniedError):
             return DENIAL
         if self._was_opened or isinstance(error, TimeoutError):
@@ -208,12 +236,13 @@ class Modem:
             errno.EBUSY: N_("Another program is using the modem."),
             errno.ECONNREFUSED: N_("The connection was refused. Is the modem's program running?"),
         }
-        numbers = (number for words, number in _ERRORS_IN_WORDS.items() if words in str(error))
+        numbers = (number for text, number in _ERRNO_BY_TEXT.items() if text in str(error))
         number = next(numbers, getattr(error, "errno", None) or 0)
-        words = (
-            os.strerror(number) if number > 0 else getattr(error, "strerror", None) or str(error)
-        )
-        return causes.get(number) or N_("The modem cannot be opened: {words}.", words=words)
+        if number > 0:
+            reason = os.strerror(number)
+        else:
+            reason = getattr(error, "strerror", None) or str(error)
+        return causes.get(number) or N_("The modem cannot be opened: {words}.", words=reason)
 
 
 async def _release(line: Line, tasks: list[asyncio.Task[None]]) -> None:
@@ -224,7 +253,7 @@ async def _release(line: Line, tasks: list[asyncio.Task[None]]) -> None:
 
 
 class _Tcp:
-    """A modem that listens on a TCP port, as Dire Wolf does."""
+    """A modem that listens on a TCP port, as the software modem Dire Wolf does."""
 
     def __init__(self, host: str, port: int, route: Route) -> None:
         self._host = host
@@ -235,8 +264,8 @@ class _Tcp:
 
     async def open(self) -> None:
         self._require_allowed()
-        targets = await Route().find(self._host, self._port)
-        self._require_allowed()
+        targets = await Route().find(self._host, self._port)  # a new ``Route`` has no proxy
+        self._require_allowed()  # a proxy may have been set during the lookup
         self._socket = await open_any(targets, WRITE_S_MAX)
         # Closing discards unsent bytes, and bytes that are not acknowledged end the connection.
         discard_on_close(self._socket)
@@ -251,8 +280,10 @@ class _Tcp:
                 self._socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), int(value))
 
     async def read(self) -> bytes:
+        """Return the next bytes, or none after an idle wait. Raises OSError once the line ends."""
         self._require_allowed()
         with suppress(TimeoutError):
+            # Only a modem that is not local has to be given up when a proxy is set.
             async with asyncio.timeout(None if self._is_local else READ_S_MAX):
                 if data := await asyncio.get_running_loop().sock_recv(self._socket, READ_BYTES_MAX):
                     return data
@@ -274,11 +305,15 @@ class _Tcp:
 
 
 class _Serial:
-    """A modem on a serial port. pyserial blocks, and on Windows a port cannot be polled."""
+    """A modem on a serial port, used from threads.
+
+    pyserial blocks, and on Windows a port cannot be polled.
+    """
 
     def __init__(self, path: str, baud: int) -> None:
         from serial import Serial  # noqa: PLC0415 (an optional package)
 
+        # With None for the port, pyserial does not open it yet.
         self._port = Serial(None, baud, timeout=READ_S_MAX, write_timeout=WRITE_S_MAX)
         self._port.port = path
         self._port.exclusive = True
@@ -289,12 +324,15 @@ class _Serial:
 
     async def read(self) -> bytes:
         port = self._port
+        # Take what has arrived, or else wait for one byte.
         return await self._run(lambda: port.read(min(port.in_waiting, READ_BYTES_MAX) or 1))
 
     async def write(self, data: bytes) -> None:
         # With its start and stop bits, a byte takes ten.
         async with asyncio.timeout(WRITE_S_MAX + 10 * len(data) / self._port.baudrate):
             await self._run(lambda: self._port.write(data))
+            # Poll until the system has passed the bytes on. Waiting for that in a thread could not
+            # be cancelled.
             while await self._run(lambda: self._port.out_waiting):  # noqa: ASYNC110 (no event)
                 await asyncio.sleep(PAUSE_S)
 

@@ -1,4 +1,14 @@
-"""Network → Radio: the modems with their stations, their settings, and consent."""
+"""Network → Radio: the modems with their stations, their settings, and consent.
+
+A *station* is a peer with a radio modem. *Consent* is the owner's public message that stations may
+send their feed. A modem's ``duty`` is the percentage of an hour in which it may send, and ``call``
+is its call sign on amateur bands, with which it sends nothing encrypted.
+
+An ``OwnVisit`` is one request for a page. An open page polls its *watch*, and is updated when
+the version differs from the one that it was rendered with. The forms call the same methods as the
+commands, in this process. Every web app imports this module, so the modems' code and the texts are
+imported only on use.
+"""
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import form_page, read_form
@@ -23,7 +33,7 @@ def summary(visit: OwnVisit) -> list[tuple[str, str, str]]:
 
 
 async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show the modems and the consent."""
+    """Show the modems and the consent. ``error`` is why a submitted form was refused."""
     version = await _version(visit)  # first, or a change in between would never be shown
     radios = radios_of(visit.service)
     status = await radios.status()
@@ -33,26 +43,34 @@ async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
         "texts": _texts,
         "encrypted": await radios.count_encrypted() if has_call else 0,
         "faces": await visit.peer.faces(
-            {each.feed for modem in status.modems for each in modem.outgoing + modem.incoming}
+            {backlog.feed for modem in status.modems for backlog in modem.outgoing + modem.incoming}
         ),
         "version": version,
         "fault": error,
+        # After an error, the form for a modem shows again what was typed.
         "typed": visit.form if visit.form.get("act") == "add" else {},
     }
     return Shown("web/radio/radio.html", data, 400 if error else 200)
 
 
 async def _version(visit: OwnVisit) -> str:
-    """Return a text that changes with the status, and each minute for the times in it."""
+    """Return a text that changes with the status, and each minute for the times in it.
+
+    The minute counts only if there is a modem.
+    """
     status = await radios_of(visit.service).status()
     modems = [
-        (each.device, each.summarize(visit.words), each.duty and each.describe_airtime(visit.words))
-        for each in status.modems
+        (
+            modem.device,
+            modem.summarize(visit.words),
+            modem.duty and modem.describe_airtime(visit.words),
+        )
+        for modem in status.modems
     ]
     waiting = [
-        (each.feed, each.count, each.reason)
+        (backlog.feed, backlog.count, backlog.reason)
         for modem in status.modems
-        for each in modem.outgoing + modem.incoming
+        for backlog in modem.outgoing + modem.incoming
     ]
     heard = [modem.frames_heard for modem in status.modems]
     return digest_of((status.is_allowed, modems, waiting, heard, modems and visit.now // 60))
@@ -77,6 +95,7 @@ async def act_on_radio(visit: OwnVisit) -> Answer:
 
 
 def _read_settings(visit: OwnVisit) -> api.AddRadio:
+    """Return the request for the form of a modem. A checkbox is in the form only if ticked."""
     form = visit.form
     is_listening = "listenOnly" in form
     return api.AddRadio(

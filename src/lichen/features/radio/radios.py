@@ -1,4 +1,14 @@
-"""The radio modems of a peer: their settings, their stations, and the owner's consent."""
+"""The radio modems of a peer: their settings, their stations, and the owner's consent.
+
+``Radios`` is what the methods and the page use. It saves each modem's ``Setup``, and while the peer
+listens, runs a ``Transceiver`` for each: the modem with its *station*, which decides what to send.
+It also tells the stations when feeds change.
+
+*Airtime* is how long a modem transmits. A modem's ``duty`` is the percentage of any hour that it
+may use, or 0 for listening only. The ``Ledger`` keeps the use across restarts; where it is unknown,
+the whole budget counts as used. *Consent* is an author's public message that their feed may go on
+air. A modem with a call sign (``call``) is on amateur bands, and sends nothing encrypted.
+"""
 
 import asyncio
 import time
@@ -31,19 +41,22 @@ from lichen.words import N_
 REST_S_MIN = 0.02
 REST_S_MAX = 2.0
 REST_FACTOR = 20
-"""The pause after a search for changes, as a multiple of its duration, so that a sync goes on."""
+"""The pause after a search for changed feeds, as a multiple of the search's duration, so that it
+leaves time for a large sync. ``REST_S_MIN`` and ``REST_S_MAX`` bound the pause.
+"""
 
 
 class Radios(Part):
-    """The modems. Only a listening peer opens them."""
+    """The modems. Only a peer that listens for connections opens them."""
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._consents = Consents(self._context.store)
         self._replicated = Replicated(self._context, self._consents)
         self._running: dict[str, Transceiver] = {}
+        """By device."""
         self._lock = asyncio.Lock()
-        self._counted = 0, 0
+        self._encrypted_count = 0, 0
         """The last own sequence that was examined, and the count of encrypted messages up to it."""
 
     @cached_property
@@ -57,7 +70,9 @@ class Radios(Part):
 
     def is_open(self) -> bool:
         """Return whether any modem works."""
-        return any(each.state in {"ready", "listening"} for each in self._running.values())
+        return any(
+            transceiver.state in {"ready", "listening"} for transceiver in self._running.values()
+        )
 
     def senders(self) -> list[Setup]:
         """Return the modems that send the owner's messages."""
@@ -67,29 +82,33 @@ class Radios(Part):
     async def add(self, setup: Setup) -> None:
         """Add a modem, or change its settings. Raises ApiError."""
         earlier = self.setups().get(setup.device)
-        if earlier and earlier.meshcore and not setup.meshcore:  # it would leave its frequency
+        # The board would fall back to its firmware's frequency at its next start.
+        if earlier and earlier.meshcore and not setup.meshcore:
             raise ApiError(
                 "usage",
                 N_("This modem was added as {settings}.", settings=earlier.signal),
                 N_("Choose MeshCore and the frequency again, or remove the modem first."),
             )
+        # The very first modem has used no airtime. But a restored backup can be older than a modem
+        # that was sending a moment ago.
         if self._context.store.local.setting(SETTING) is None and not self._was_just_restored():
             self._ledger.begin()
             with suppress(OSError):  # the status reports it
-                await self._save(setup.device, self._spent(setup))
-        await self._change({**self.setups(), setup.device: setup})
+                await self._save_airtime(setup.device, self._spent(setup))
+        await self._save_setups({**self.setups(), setup.device: setup})
 
     async def remove(self, device: str) -> Setup:
         """Remove a modem, or the only one if ``device`` is empty. Raises ApiError."""
         setups = self.setups()
         if not device and len(setups) > 1:
             raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(setups)))
+        # Look for the normal form of the name, or else for the text as it is.
         with suppress(ApiError):
             device = parse_device(device)
         removed = setups.pop(device or next(iter(setups), ""), None)
         if removed is None:
             raise ApiError("not-found", N_("There is no such modem."))
-        await self._change(setups)
+        await self._save_setups(setups)
         return removed
 
     async def is_allowed(self) -> bool:
@@ -102,18 +121,20 @@ class Radios(Part):
     async def allow(self, is_allowed: bool) -> None:
         """Publish consent or its withdrawal, unless nothing would change. Raises ApiError."""
         async with self._context.lock(SETTING):
-            # While the guard is up, a choice may be missing from the log; publishing says so.
+            # While the guard is up, as after a restore, the own feed may still lack the latest
+            # choice. So try to publish, which fails with that explanation.
             if self._context.shell.is_guarded or await self.is_allowed() != is_allowed:
                 await self._context.publish([{"type": TYPE, "allowed": is_allowed}])
 
     async def count_encrypted(self) -> int:
         """Return how many own messages cannot be sent with a call sign."""
-        own = self._context.keyring.id
-        (last, count) = self._counted
-        run = partial(self._context.store.log.run, own, last=EVERYTHING, bytes_max=RUN_BYTES_MAX)
-        while found := await asyncio.to_thread(run, last + 1):
-            last, count = found[-1].sequence, count + sum(map(is_encrypted, found))
-        self._counted = last, count
+        own_id = self._context.keyring.id
+        last, count = self._encrypted_count
+        run = partial(self._context.store.log.run, own_id, last=EVERYTHING, bytes_max=RUN_BYTES_MAX)
+        while messages := await asyncio.to_thread(run, last + 1):
+            last = messages[-1].sequence
+            count += sum(map(is_encrypted, messages))
+        self._encrypted_count = last, count
         return count
 
     def modems(self) -> tuple[ModemStatus, ...]:
@@ -133,36 +154,44 @@ class Radios(Part):
         """Open and close modems as the settings say."""
         async with self._lock:
             setups = self.setups() if self._context.is_listening else {}
-            await self._stop(but=setups)
+            await self._stop_modems(keep=setups)
             if setups:
-                self.keep_running("radio-feeds", N_("Radio"), self._watch)
+                self.keep_running("radio-feeds", N_("Radio"), self._report_changes)
             for device in setups.keys() - self._running.keys():
                 setup = setups[device]
-                save = partial(self._save, device)
+                save = partial(self._save_airtime, device)
                 self._running[device] = Transceiver(
-                    self._context, setup, self._replicated, self._spent(setup), save
+                    context=self._context,
+                    setup=setup,
+                    replicated=self._replicated,
+                    spent=self._spent(setup),
+                    save=save,
                 )
 
     async def close(self) -> None:
         """Close all modems."""
         async with self._lock:
-            await self._stop(but={})
+            await self._stop_modems(keep={})
 
-    async def _stop(self, but: dict[str, Setup]) -> None:
-        for device, each in list(self._running.items()):
-            if each.setup != but.get(device):
+    async def _stop_modems(self, keep: dict[str, Setup]) -> None:
+        """Close the modems that are not in ``keep`` with the same settings.
+
+        If ``keep`` is empty, the search for changed feeds ends too.
+        """
+        for device, transceiver in list(self._running.items()):
+            if transceiver.setup != keep.get(device):
                 await self._running.pop(device).close()
-        if self._loops.is_running and not but:
+        if self._loops.is_running and not keep:
             await self._loops.close()
             self._context.shell.on_handled = lambda: None
 
-    async def _change(self, setups: dict[str, Setup]) -> None:
+    async def _save_setups(self, setups: dict[str, Setup]) -> None:
         saved = to_json([*setups.values()])
         self._context.store.local.set_setting(SETTING, saved, is_durable=True)
         await self.apply()
 
-    async def _watch(self) -> None:
-        """Tell the stations which feeds have changed, whenever the core has been active."""
+    async def _report_changes(self) -> None:
+        """Tell the stations which feeds have changed, whenever replication has been active."""
         handled = asyncio.Event()
         self._context.shell.on_handled = handled.set
         while True:
@@ -173,22 +202,26 @@ class Radios(Part):
             except StoreError as error:
                 log.warning("radio-feeds", reason=str(error))
             else:
-                for each in self._running.values():
-                    each.report(changed)
+                for transceiver in self._running.values():
+                    transceiver.report(changed)
             rest_s = REST_FACTOR * (time.monotonic() - began)
             await asyncio.sleep(min(max(rest_s, REST_S_MIN), REST_S_MAX))
             await handled.wait()
 
     def _spent(self, setup: Setup) -> Spent:
+        """Return the airtime that a modem has used lately, as pairs of a time and seconds."""
         return self._ledger.spent(setup.device, self.setups(), HOUR_S * setup.duty / 100)
 
-    async def _save(self, device: str, spent: Spent) -> None:
+    async def _save_airtime(self, device: str, spent: Spent) -> None:
         await asyncio.to_thread(self._ledger.save, device, [*self.setups()], spent)
 
     def _status_of(self, setup: Setup) -> ModemStatus:
+        """Return a modem's status. Its airtime comes from the ledger, even if it is not running."""
         now = asyncio.get_running_loop().time()
         unknown_at = self._ledger.unknown_at
         budget = Budget(setup.duty, self._spent(setup))
+        # A budget with just the unknown use, to see whether that still counts. The amount does not
+        # matter.
         unknown = Budget(setup.duty, [] if unknown_at is None else [(unknown_at, setup.duty)])
         stopped = ModemStatus(
             **msgspec.structs.asdict(setup),
@@ -202,21 +235,24 @@ class Radios(Part):
         return running.status(stopped) if running else stopped
 
     def _was_just_restored(self) -> bool:
-        """Return whether the folder was made in the last hour, but has older messages."""
+        """Return whether the data folder was made in the last hour, but has older messages.
+
+        The file ``ORIGIN_FILE`` is never written, so its time is that of its creation.
+        """
         with suppress(OSError):
-            made_s = (self._context.home.directory / ORIGIN_FILE).stat().st_mtime
-            is_recent = time.time() - made_s < HOUR_S
-            return is_recent and self._context.store.log.last_no_at(made_s * 1000) > 0
+            created_s = (self._context.home.directory / ORIGIN_FILE).stat().st_mtime
+            is_recent = time.time() - created_s < HOUR_S
+            return is_recent and self._context.store.log.last_no_at(created_s * 1000) > 0
         return False
 
 
 def broadcast_of(service: Service) -> Broadcast:
-    """Return what pages say about the modems."""
+    """Return whether a modem works, and which own messages the modems send, for pages to show."""
     radios = Radios.of(service)
     senders = radios.senders()
     return Broadcast(
         is_open=radios.is_open(),
         sends_public=bool(senders),
-        sends_private=any(not each.call for each in senders),
-        has_call_sign=any(each.call for each in senders),
+        sends_private=any(not setup.call for setup in senders),
+        has_call_sign=any(setup.call for setup in senders),
     )

@@ -1,6 +1,9 @@
 """The methods for radio modems, and for the owner's consent to radio.
 
-A peer imports this module when it lists or searches its methods, so modems are imported on use.
+They answer the requests in ``api.py``, for the commands and the page, and leave the work to
+``Radios``. *Consent* is the owner's public message that stations may send their feed; it needs no
+modem. A peer imports this module when it lists or searches its methods, and most peers have no
+modem, so the modems' code is imported on use.
 """
 
 from msgspec.structs import asdict
@@ -23,6 +26,8 @@ async def add_radio(service: Service, request: api.AddRadio) -> api.AddedModem:
     setup = parse_setup(request)
     radios = radios_of(service)
     await radios.add(setup)
+    # A modem that sends (``duty`` is not 0) under a call sign must leave encrypted messages out,
+    # and the owner is told how many they have.
     encrypted = await radios.count_encrypted() if setup.call and setup.duty else 0
     return api.AddedModem(**asdict(setup), encrypted=encrypted)
 

@@ -1,4 +1,12 @@
-"""Ways in which friends reach this peer behind a router, without a server."""
+"""Ways in which friends reach this peer behind a router, without a server.
+
+There are three: a port that the router forwards, an onion service through Tor, and a common friend
+who passes connections on. ``reach.py`` runs them.
+
+This module only declares the feature. ``lichen --help`` imports it, so it names the feature's code
+with ``later``, which imports on first use. ``parts`` are opened and closed with the peer,
+``watches`` keep an open page current, and ``status`` adds to ``lichen status``.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

@@ -1,4 +1,15 @@
-"""``reach``: let friends connect to this peer without a server."""
+"""``reach``: let friends connect to this peer without a server.
+
+The *ways* are ``mapping`` (a port that the router forwards, and the IPv6 address), ``onion``
+(through Tor), ``friends`` (through a friend who passes connections on) and ``introducer`` (this
+peer passes them on for others). All but ``friends`` can be switched.
+
+A way is *ready* once it has an address. It is shown as *works* only once a friend has come in
+through it, because a provider may block a port that the router has granted.
+
+``lichen status`` also uses ``reach_rows`` and ``print_labelled``. The docstrings of the commands
+are their help texts.
+"""
 
 import time
 from pathlib import Path
@@ -33,22 +44,27 @@ _TITLES = {
 _STATES = {"off": _("off"), "trying": _("trying"), "ready": _("ready"), "failed": _("failed")}
 
 
-async def reach_rows(client: "Client", ways: Ways, *shown: str) -> list[tuple[str, str]]:
-    """Return labels and lines about the ways named in ``shown``, or else about the chosen ones."""
+async def reach_rows(client: "Client", ways: Ways, *way_names: str) -> list[tuple[str, str]]:
+    """Return pairs of a label and a line about the named ways, or else about the chosen ones.
+
+    Each way has a row with its title and state, and then rows with an empty label.
+    """
     names = Names(client)
     rows = []
-    for name in shown or ways.chosen():
+    for name in way_names or ways.chosen():
         way = ways.by_name()[name]
         through = way.through if isinstance(way, FriendsWay) else ()
         await names.learn([*through, *(use.peer for use in way.uses)])
-        rows.append((_TITLES[name], _state_words(way)))
+        rows.append((_TITLES[name], _state_text(way)))
+        # The way through friends lists their names instead of its tunnel addresses.
         lines = [names.name(peer) for peer in through] or list(way.addresses)
         lines += [way.explain(WORDS), *_usage_lines(way, names)]
         rows += [("", line) for line in lines if line]
     return rows
 
 
-def _state_words(way: WayStatus) -> str:
+def _state_text(way: WayStatus) -> str:
+    # It is switched on but cannot run, as with a proxy, a used-up limit or no running peer.
     if way.state == "off" and way.is_chosen:
         return _("waiting")
     return _("works") if way.state == "ready" and way.uses else _STATES[way.state]
@@ -61,47 +77,50 @@ def _usage_lines(way: WayStatus, names: Names) -> list[str]:
         return [_("{used} of {limit} used today").format(used=used, limit=limit)]
     if way.addresses and not way.uses:
         return [_("No friend has used it yet.")]
-    return [_use_words(use, names) for use in way.uses]
+    return [_use_text(use, names) for use in way.uses]
 
 
-def _use_words(use: LastUse, names: Names) -> str:
-    words = _("{name} last came in this way: {time}").format(
+def _use_text(use: LastUse, names: Names) -> str:
+    line = _("{name} last came in this way: {time}").format(
         name=names.name(use.peer), time=WORDS.ago(use.at, time.time())
     )
-    return f"{words} (IPv6)" if use.way == "ipv6" else words
+    return f"{line} (IPv6)" if use.way == "ipv6" else line
 
 
 def print_labelled(out: Output, rows: list[tuple[str, str]]) -> None:
     """Print labels and their lines in two columns."""
-    width = max(NAME_CELLS_MIN, *(text_width(name) for name, _words in rows))
-    for name, words in rows:
-        out.text(f"{name:<{width}}  {words}")
+    width = max(NAME_CELLS_MIN, *(text_width(label) for label, _line in rows))
+    for label, line in rows:
+        out.text(f"{label:<{width}}  {line}")
 
 
 @command("status", examples=("lichen reach status", "lichen reach status --json | jq .mapping"))
 async def status_command(session: Session) -> None:
     """Show how friends can reach this peer, and which way one of them has used."""
-    ways = await _show(session, api.GetReach(), *_TITLES)
+    ways = await _call_and_print(session, api.GetReach(), *_TITLES)
     if not ways.chosen():
         session.out.info(_("To choose a way: lichen reach --help"))
 
 
-async def _show(session: Session, request: api.GetReach | api.SetReach, *shown: str) -> Ways:
+async def _call_and_print(
+    session: Session, request: api.GetReach | api.SetReach, *way_names: str
+) -> Ways:
     async with session.client() as client:
         ways = await request.call(client)
         session.out.end_progress()
         if session.out.is_json:
             session.out.line_of_json(ways)
         else:
-            print_labelled(session.out, await reach_rows(client, ways, *shown))
+            print_labelled(session.out, await reach_rows(client, ways, *way_names))
     session.out.flush()
     return ways
 
 
 async def _choose(session: Session, request: api.SetReach) -> Exit:
+    """Switch a way and print its state. The exit code says whether it tried and got no address."""
     if request.on and session.out.is_error_tty:
         session.out.progress(_("Trying…"))
-    ways = await _show(session, request, request.way)
+    ways = await _call_and_print(session, request, request.way)
     way = ways.by_name()[request.way]
     if way.addresses:
         session.out.info(_("Next: lichen invite create"))
@@ -152,6 +171,7 @@ async def onion_command(
     Friends need Tor too. Options are saved, and an empty one is reset. Exit code 5 if the running
     peer got no address; the choice is saved all the same.
     """
+    # None keeps the saved path, and "" resets it, so both are passed on unchanged.
     file = password_file and absolute_path(Path(password_file))
     request = api.SetReach(
         "onion", on=not is_off, wait_s=WAIT_S, control=control, password_file=file

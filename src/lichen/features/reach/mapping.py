@@ -1,8 +1,14 @@
 """The way through the home router: a forwarded IPv4 port, and the global IPv6 address.
 
+``Reach`` runs ``keep_mapped`` while the owner has this way switched on, and offers the reported
+addresses to friends. A *mapping* is the router's rule that forwards an *outer* port to this peer,
+for a limited lifetime. It can be requested by PCP, NAT-PMP or UPnP, each with a ``Client``. All are
+*probed*, with a request that changes nothing, and tried in the order of the router's answers. IPv6
+needs no forwarding, so its address is offered at once, and PCP only tries to open the firewall.
+
 Each renewal is a whole request, so it also restores what a restarted router has forgotten, and
 shows a new outer address. Nothing is sent with a proxy, or for an address on which the peer does
-not listen.
+not listen. A *cause* is a short code for programs, such as ``second-nat``.
 """
 
 import asyncio
@@ -42,6 +48,7 @@ REMOVE_S_MAX = 2.0  # the exit waits for this; what is not removed expires
 REMOVE_PERMANENT_S_MAX = 12.0  # two calls to a slow router, for what would never expire
 
 PORT_SETTING = "mapping-port"
+"""The outer port that was last granted. It is asked for again, since friends know it."""
 
 _EXPLANATIONS = {
     "proxy": N_("With a proxy, your router is not asked: that would reveal where you are."),
@@ -76,16 +83,18 @@ async def keep_mapped(context: Context, port: int, report: Report) -> None:
     """
     ipv4 = ipv6 = WayState("trying")
     report(ipv4)
+    # An earlier version may have left a PCP mapping, which only its saved nonce can renew or
+    # delete.
     adopt_released(context.store.local, routers.LIFETIME_S)
 
     def update(is_ipv6: bool, state: WayState) -> None:
         nonlocal ipv4, ipv6
-        before = _join(ipv4, ipv6)
+        before = _combined_state(ipv4, ipv6)
         if is_ipv6:
             ipv6 = state
         else:
             ipv4 = state
-        if (joined := _join(ipv4, ipv6)) != before:
+        if (joined := _combined_state(ipv4, ipv6)) != before:
             report(joined)
 
     async with asyncio.TaskGroup() as tasks:
@@ -93,7 +102,8 @@ async def keep_mapped(context: Context, port: int, report: Report) -> None:
             tasks.create_task(_Lease(context, port, is_ipv6, partial(update, is_ipv6)).keep())
 
 
-def _join(ipv4: WayState, ipv6: WayState) -> WayState:
+def _combined_state(ipv4: WayState, ipv6: WayState) -> WayState:
+    """Return one state for both IP versions, with the cause and explanation of IPv4."""
     state = "ready" if ipv4.state == "failed" and ipv6.addresses else ipv4.state
     return WayState(state, ipv4.addresses + ipv6.addresses, ipv4.cause, ipv4.explanation)
 
@@ -110,6 +120,7 @@ class _Lease:
         """The client whose mapping may exist."""
 
     async def keep(self) -> None:
+        """Renew or retry until cancelled, and then remove the mapping."""
         try:
             while True:
                 try:
@@ -124,7 +135,11 @@ class _Lease:
             await self._remove()
 
     async def _refresh(self) -> float | None:
-        """Make or renew the mapping. Return the seconds until its renewal; None if it has none."""
+        """Make or renew the mapping. Return the seconds until its renewal; None if it has none.
+
+        Raises RefusalError if there is no address to offer.
+        """
+        # The own address towards the internet, or "" if there is none.
         host = global_ipv6() if self._is_ipv6 else source_address(WORLD[0])
         if self._context.route.proxy is not None:
             raise RefusalError("proxy")
@@ -135,13 +150,14 @@ class _Lease:
             raise RefusalError("no-gateway")
         if not self._is_ipv6 and not is_public(host, set()):
             return await self._map(host)
+        # The own address is public, so it needs no forwarding.
         self._report_ready(host, self._port, "public")
         with suppress(RefusalError):  # whether a firewall is in the way, only a friend can tell
             return await self._map(host) if self._is_ipv6 else None
         return None
 
     async def _map(self, host: str) -> float:
-        """Renew, or else start anew."""
+        """Renew the mapping, or else try all protocols. Return the seconds until the renewal."""
         try:
             gateway = await find_gateway(is_ipv6=self._is_ipv6)
         except MaybeDeniedError as error:
@@ -152,59 +168,74 @@ class _Lease:
         local = self._context.store.local
         if self._client is not None and self._client.target == target:
             with suppress(OSError):
-                return await self._ask(self._client)
-            if isinstance(self._client, Pcp):  # the router may take the next request for a renewal
+                return await self._request_mapping(self._client)
+            # The router may take the next request for a renewal, and those must be this far apart.
+            if isinstance(self._client, Pcp):
                 await asyncio.sleep(routers.RENEW_S_MIN)
         await self._remove()
         others = () if self._is_ipv6 else (NatPmp(target), Upnp(target, local))
         return await self._try_all(Pcp(target, Grants(local, is_ipv6=self._is_ipv6)), *others)
 
     async def _try_all(self, *clients: Client) -> float:
-        """Try clients in the order in which the router answers them."""
-        first = [
-            asyncio.create_task(_probe(client, place * HEAD_START_S))
-            for place, client in enumerate(clients)
+        """Try clients in the order in which the router answers their probes, until one succeeds.
+
+        Return the seconds until the renewal. Raises RefusalError if all fail.
+        """
+        initial_probes = [
+            asyncio.create_task(_probe(client, index * HEAD_START_S))
+            for index, client in enumerate(clients)
         ]
-        probes = list(first)
+        probes = list(initial_probes)
         cause = NO_ANSWER
         try:
             while probes:
-                wait_s = REFUSAL_S if probes[0] in first else HEAD_START_S
+                wait_s = REFUSAL_S if probes[0] in initial_probes else HEAD_START_S
                 await asyncio.wait(probes, timeout=wait_s, return_when=asyncio.FIRST_COMPLETED)
-                if (probe := next((each for each in probes if each.done()), None)) is None:
+                if (probe := next((task for task in probes if task.done()), None)) is None:
+                    # Show a clear refusal already, while the slow protocols can still succeed. The
+                    # IPv6 address stays offered anyway.
                     if cause in {REFUSED, SECOND_NAT} and not self._is_ipv6:
                         self._report_failed(cause)
                     continue
                 probes.remove(probe)
                 try:
-                    return await self._ask(probe.result())
+                    return await self._request_mapping(probe.result())
                 except OSError as error:
                     log.info("mapping-failed", ipv6=self._is_ipv6, reason=repr(error))
                     has_answered = probe.exception() is None
                     cause = max(cause, _cause_of(error, has_answered), key=_CAUSES.index)
                     await self._remove()
-                    if has_answered and (other := probe.result().alternative()):
-                        probes.append(asyncio.create_task(_probe(other, 0)))
+                    # A gateway can have several UPnP devices, and another may be the router.
+                    if has_answered and (alternative := probe.result().alternative()):
+                        probes.append(asyncio.create_task(_probe(alternative, 0)))
         finally:
             for task in probes:
                 task.cancel()
             await asyncio.gather(*probes, return_exceptions=True)
         raise RefusalError(cause)
 
-    async def _ask(self, client: Client) -> float:
+    async def _request_mapping(self, client: Client) -> float:
+        """Ask one client for the mapping, and return the seconds until its renewal.
+
+        Raises OSError.
+        """
         local = self._context.store.local
-        saved = None if self._is_ipv6 else local.setting(PORT_SETTING)
+        saved_port = None if self._is_ipv6 else local.setting(PORT_SETTING)
+        # Set first: the mapping can exist even if the answer is lost or refused here.
         self._client = client
-        answer = await client.map(saved if isinstance(saved, int) else self._port)
-        if not answer.port or not answer.lifetime_s or (":" in answer.host) != self._is_ipv6:
+        answer = await client.map(saved_port if isinstance(saved_port, int) else self._port)
+        is_wrong_version = (":" in answer.host) != self._is_ipv6
+        if not answer.port or not answer.lifetime_s or is_wrong_version:
             raise RefusalError(FAULT)
         if not self._is_ipv6:
-            if answer.port != saved:  # friends know this port
+            if answer.port != saved_port:
                 local.set_setting(PORT_SETTING, answer.port)
             self._report_ready(answer.host, answer.port, client.name)
+        # Half of the lifetime, within bounds, since a router can grant any.
         return max(min(answer.lifetime_s, routers.LIFETIME_S) / 2, routers.RENEW_S_MIN)
 
     async def _remove(self) -> None:
+        """Try for a limited time to remove the mapping, and forget its client."""
         if self._client is not None:
             wait_s = REMOVE_PERMANENT_S_MAX if self._client.is_permanent else REMOVE_S_MAX
             with suppress(OSError):
@@ -220,6 +251,7 @@ class _Lease:
 
 
 def _cause_of(error: OSError, has_answered: bool) -> str:
+    """Return the cause for an error. ``has_answered`` says that the probe got an answer."""
     if isinstance(error, RefusalError):
         return str(error)
     if isinstance(error, MaybeDeniedError):

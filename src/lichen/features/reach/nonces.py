@@ -1,8 +1,12 @@
 """The nonces of PCP mappings that may still exist, and the routers that know them.
 
-A router renews or deletes a mapping only for its nonce, and no other router may see that nonce
-(RFC 6887, 11.2). Many networks have the same addresses, so a router is also recognised by its
-epoch: the seconds since it last lost its mappings (8.5).
+PCP (RFC 6887, whose sections are cited here) asks a router to forward a port. Such a *mapping*
+belongs to a *nonce*, a random value in the request. A router renews or deletes a mapping only for
+its nonce, so the client in ``pcp_clients.py`` saves each as a *grant*, for a run after a crash.
+
+No other router may see that nonce (11.2). Many networks have the same addresses, so a router is
+also recognised by its *epoch*: the seconds since it last lost its mappings (8.5). The same router's
+epoch has grown by the time that has passed here.
 """
 
 import time
@@ -19,19 +23,22 @@ EPOCH_DRIFT = 1 / 16  # of the cheapest clocks (8.5)
 RELEASED_SETTING = "mapping-nonce"
 """The one nonce that earlier versions sent to every router."""
 _SETTINGS = {False: "mapping-grants-ipv4", True: "mapping-grants-ipv6"}
+"""The name of the setting with the grants, by ``is_ipv6``."""
 
 
 class Epoch(msgspec.Struct, frozen=True):
-    """What a gateway told an own address about its epoch, between two Unix times."""
+    """One answer of a router about its epoch."""
 
     gateway: str
     host: str
+    """The own address from which the gateway was asked."""
     seconds: int
+    """The epoch, which the router read between the Unix times ``asked_s`` and ``answered_s``."""
     asked_s: float
     answered_s: float
 
     def continues(self, earlier: Epoch) -> bool:
-        """Return whether this is the same router, and has not restarted."""
+        """Return whether the router of an earlier answer gave this one, with no restart since."""
         least_s = (self.asked_s - earlier.answered_s) * (1 - EPOCH_DRIFT) - EPOCH_ERROR_S
         most_s = (self.answered_s - earlier.asked_s) * (1 + EPOCH_DRIFT) + EPOCH_ERROR_S
         counted_s = self.seconds - earlier.seconds
@@ -40,13 +47,21 @@ class Epoch(msgspec.Struct, frozen=True):
 
 
 class Grant(msgspec.Struct, frozen=True):
-    """The nonce of a mapping. Earlier versions did not record the router."""
+    """The nonce of a mapping, with the router that knows it."""
 
     nonce: bytes
     until_s: float
+    """The Unix time at which the mapping expires."""
     epoch: Epoch | None = None
+    """None for a nonce of an earlier version, which did not record the router.
+
+    Any router matches.
+    """
     first: bytes = b""
-    """The nonce of an earlier run. A router may renew for any nonce, but check it to delete."""
+    """The oldest nonce that was saved for this router, or empty.
+
+    A router may renew a mapping for any nonce, but delete it only for the one that made it.
+    """
 
     def is_known_to(self, router: Epoch) -> bool:
         """Return whether the router that has just answered may hold the mapping."""
@@ -62,22 +77,28 @@ class Grants:
         self._name = _SETTINGS[is_ipv6]
 
     def find(self, router: Epoch) -> Grant | None:
-        """Return the grant that a router may hold."""
-        return next((each for each in self._read() if each.is_known_to(router)), None)
+        """Return the grant that a router may hold, or None."""
+        return next((grant for grant in self._read() if grant.is_known_to(router)), None)
 
     def replace(self, router: Epoch, grant: Grant | None) -> None:
-        """Save or forget the grant of a router, and forget those that have expired."""
-        kept = [grant] if grant else []
-        kept += (each for each in self._read() if not each.is_known_to(router))
-        kept = [each for each in kept if router.asked_s < each.until_s][:GRANTS_MAX]
-        self._local.set_setting(self._name, msgspec.to_builtins(kept) or None)
+        """Save a router's grant, or forget it for None, and forget the grants that have expired.
+
+        Beyond ``GRANTS_MAX``, the oldest is dropped.
+        """
+        grants = [grant] if grant else []
+        grants += (other for other in self._read() if not other.is_known_to(router))
+        grants = [other for other in grants if router.asked_s < other.until_s][:GRANTS_MAX]
+        self._local.set_setting(self._name, msgspec.to_builtins(grants) or None)
 
     def _read(self) -> list[Grant]:
         return msgspec.convert(self._local.setting(self._name) or [], list[Grant])
 
 
 def adopt_released(local: Local, lifetime_s: int) -> None:
-    """Keep the nonce of an earlier version for the next router, while its mapping can exist."""
+    """Turn the nonce of an earlier version into a grant for both IP versions, once.
+
+    It counts for ``lifetime_s``, while its mapping can still exist.
+    """
     if nonce := local.setting(RELEASED_SETTING):
         grant = Grant(bytes.fromhex(str(nonce)), time.time() + lifetime_s)
         for name in _SETTINGS.values():

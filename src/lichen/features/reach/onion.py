@@ -1,8 +1,14 @@
 """An onion service, kept through the control port of a Tor on this machine.
 
+An *onion service* gives this peer an address at which friends reach it through Tor, whatever its
+router allows. ``Reach`` runs ``keep_onion`` while the owner has this switched on, and offers the
+reported address to friends. Tor passes their connections to a separate port on loopback. The same
+Tor's SOCKS port lets this peer dial the onion addresses of others.
+
 The service belongs to the control connection, so it ends with the peer, even after a kill. Its key
-is a file that no backup contains: a restored peer gets a new address. A copied folder has the key,
-and does not use it before its owner says that it is the only copy.
+decides the address, and is a file that no backup contains, so that a lost computer does not keep
+the address of a restored peer. A copied folder has the key, and does not use it before its owner
+says that it is the only copy.
 """
 
 import asyncio
@@ -40,8 +46,9 @@ RETRY_S_MAX = 15.0  # a Tor that is started later is found this soon
 STREAMS_MAX = 8  # connections on one circuit: a friend needs two, and a flood must build circuits
 HANDSHAKES_MAX = limits.HANDSHAKES_MAX // 2  # through the onion, so that others keep the rest
 
-_HERE = "127.0.0.1"
+_LOOPBACK = "127.0.0.1"
 _KEY = rb"(ED25519-V3:[A-Za-z0-9+/]{86}==)"
+"""The pattern of a service's private key, as Tor writes it."""
 
 
 def parse_control(text: str) -> str:
@@ -50,7 +57,7 @@ def parse_control(text: str) -> str:
     if text.startswith("/") and text.isprintable():
         return text
     host, _, port = text.rpartition(":")
-    host = _HERE if host.lower() in {"", "localhost"} else host.strip("[]")
+    host = _LOOPBACK if host.lower() in {"", "localhost"} else host.strip("[]")
     # A Tor elsewhere would get password and key unencrypted, and could not reach our listener.
     if not (is_loopback(host) and re.fullmatch("[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
         raise ApiError(
@@ -62,7 +69,10 @@ def parse_control(text: str) -> str:
 
 
 async def keep_onion(context: Context, _port: int, report: Report) -> None:
-    """Keep an onion service, and let the peer dial onion addresses through the same Tor."""
+    """Keep an onion service until cancelled, and let the peer dial through the same Tor.
+
+    Every failure is reported and retried. The peer's own port is not used; see ``_OnionListener``.
+    """
     report(WayState("trying"))
     wait_s = RETRY_S_MIN
     with closing(_OnionListener(context)) as listener:
@@ -73,14 +83,14 @@ async def keep_onion(context: Context, _port: int, report: Report) -> None:
                         wait_s = RETRY_S_MIN
                         report(state)
             except (TorError, OSError) as error:
-                fault = _explain(error)
-                report(WayState("failed", (), fault.cause, fault.explanation))
+                tor_error = _explain(error)
+                report(WayState("failed", (), tor_error.cause, tor_error.explanation))
             await asyncio.sleep(wait_s)
             wait_s = min(2 * wait_s, RETRY_S_MAX)
 
 
 class _OnionListener:
-    """A separate port on loopback for Tor, so that connections through the onion are recognized."""
+    """A separate port on loopback for Tor, so that connections through the onion are recognised."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -90,7 +100,9 @@ class _OnionListener:
     async def open(self) -> int:
         """Listen, unless that is done already, and return the port."""
         if self._server is None:
-            self._server = await asyncio.get_running_loop().create_server(self._accept, _HERE, 0)
+            self._server = await asyncio.get_running_loop().create_server(
+                self._accept, _LOOPBACK, 0
+            )
         return int(self._server.sockets[0].getsockname()[1])
 
     def close(self) -> None:
@@ -101,9 +113,12 @@ class _OnionListener:
             link.close("stopping")
 
     def _accept(self) -> Link:
+        """Return the link for a new connection, which begins its handshake or is aborted."""
         shell = self._context.shell
-        self._links = [each for each in self._links if each.is_open]
-        waiting = [each for each in self._links if each.peer is None]
+        self._links = [link for link in self._links if link.is_open]
+        # A link has no peer until its handshake is done. A flood through the onion displaces the
+        # oldest handshake that came through the onion, and no other.
+        waiting = [link for link in self._links if link.peer is None]
         if len(waiting) >= HANDSHAKES_MAX:
             shell.handshakes.fail(waiting[0], "too-many-handshakes")
             waiting[0].abort("too-many-handshakes")
@@ -121,26 +136,32 @@ class _OnionListener:
 async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[WayState]:
     """Add the service and yield its states, until ``TorError`` or OSError is raised."""
     if isinstance(context.store.pause, DataDirCopied):
-        words = N_(
+        explanation = N_(
             "This data folder is a copy, and two computers cannot share an onion address. "
             "If it is the only one in use, allow publishing."
         )
-        raise TorError("copy", words)
+        raise TorError("copy", explanation)
     with closing(await _find_tor(context)) as control:
         try:
+            # Friends can dial the address only once Tor has uploaded its descriptor, which these
+            # events report.
             await control.ask("SETEVENTS HS_DESC")
             name = await _add_service(control, context.home.directory / ONION_KEY_FILE, listener)
-            place = NetAddress(f"{name}.onion", PORT_DEFAULT, context.keyring.id, None, "onion")
-            addresses = (encode_address(place),)
+            address = NetAddress(f"{name}.onion", PORT_DEFAULT, context.keyring.id, None, "onion")
+            addresses = (encode_address(address),)
             await _use_socks(context, control)
-            words = N_("Tor is publishing your address. If this lasts, check that Tor is online.")
-            yield WayState("trying", addresses, "publishing", words)
+            explanation = N_(
+                "Tor is publishing your address. If this lasts, check that Tor is online."
+            )
+            yield WayState("trying", addresses, "publishing", explanation)
             while f" UPLOADED {name} ".encode() not in await control.read_line():
                 pass
-            await control.ask("SETEVENTS")
+            await control.ask("SETEVENTS")  # no more events
             await _use_socks(context, control)  # Tor opens that port only when it goes online
-            words = N_("To reach the onion addresses of others, give Tor a SocksPort on 127.0.0.1.")
-            yield WayState("ready", addresses, "tor", None if context.route.tor else words)
+            explanation = N_(
+                "To reach the onion addresses of others, give Tor a SocksPort on 127.0.0.1."
+            )
+            yield WayState("ready", addresses, "tor", None if context.route.tor else explanation)
             await control.read_line()  # Tor says nothing more, until it hangs up
             raise not_tor()
         finally:
@@ -149,21 +170,24 @@ async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[W
 
 async def _find_tor(context: Context) -> Control:
     """Return the first control connection that authenticates, or raise the most specific error."""
-    chosen, file = (context.store.local.setting(each) for each in (CONTROL, PASSWORD_FILE))
-    faults = []
-    for place in [chosen] if isinstance(chosen, str) else USUAL_CONTROLS:
+    chosen_control, file = (context.store.local.setting(name) for name in (CONTROL, PASSWORD_FILE))
+    errors = []
+    addresses = [chosen_control] if isinstance(chosen_control, str) else USUAL_CONTROLS
+    for address in addresses:
         try:
-            return await _log_in(place, Path(file) if isinstance(file, str) else None)
+            return await _log_in(address, Path(file) if isinstance(file, str) else None)
         except (TorError, OSError) as error:
-            faults.append(_explain(error))
-    raise min(faults, key=lambda fault: fault.cause == "no-tor")
+            errors.append(_explain(error))
+    # The first error that says more than "Tor is not running", if there is one.
+    raise min(errors, key=lambda error: error.cause == "no-tor")
 
 
-async def _log_in(place: str, password_file: Path | None) -> Control:
-    if place.startswith("/"):
-        control = Control(*await asyncio.open_connection(sock=await connect_unix(place)))
+async def _log_in(address: str, password_file: Path | None) -> Control:
+    """Connect to a control socket's path or to ``HOST:PORT``, and authenticate."""
+    if address.startswith("/"):
+        control = Control(*await asyncio.open_connection(sock=await connect_unix(address)))
     else:
-        host, _, port = place.rpartition(":")
+        host, _, port = address.rpartition(":")
         control = Control(*await asyncio.open_connection(host.strip("[]"), int(port)))
     try:
         await control.authenticate(password_file)
@@ -174,23 +198,28 @@ async def _log_in(place: str, password_file: Path | None) -> Control:
 
 
 def _explain(error: TorError | OSError) -> TorError:
+    """Return an error as a ``TorError``, which has a cause and a remedy."""
     if isinstance(error, TorError):
         return error
     if isinstance(error, PermissionError):
         return not_permitted()
-    words = N_(
+    explanation = N_(
         "Tor is not running, or its control port is closed. Start Tor Browser, or Tor with "
         "ControlPort 9051 and CookieAuthentication 1."
     )
-    return TorError("no-tor", words)
+    return TorError("no-tor", explanation)
 
 
 async def _add_service(control: Control, path: Path, listener: _OnionListener) -> str:
-    """Add the service, and return its name once its key is durable."""
+    """Add the service, and return its name once its key is durable.
+
+    Without a key at ``path``, Tor makes one. An address whose key is not saved would be lost at the
+    next start, so it is not given out.
+    """
     key = _load_key(path)
     reply = await control.ask(
         f"ADD_ONION {key or 'NEW:ED25519-V3'} Flags=MaxStreamsCloseCircuit "
-        f"MaxStreams={STREAMS_MAX} Port={PORT_DEFAULT},{_HERE}:{await listener.open()}"
+        f"MaxStreams={STREAMS_MAX} Port={PORT_DEFAULT},{_LOOPBACK}:{await listener.open()}"
     )
     name = find_in(reply, rb"ServiceID=([a-z2-7]{56})\b").decode()
     if not key:
@@ -199,28 +228,35 @@ async def _add_service(control: Control, path: Path, listener: _OnionListener) -
 
 
 def _load_key(path: Path) -> str:
-    """Return the saved key; empty if there is none."""
+    """Return the saved key; empty if there is none. Raises ``TorError`` if it is unusable.
+
+    A new key would change the address that friends know, so that is left to the owner.
+    """
     with suppress(OSError):
         if not path.exists():
             return ""
-        if found := re.fullmatch(_KEY, path.read_bytes().strip()):
-            return found[1].decode()
-    words = N_("{path} is damaged or unreadable. Delete it to get a new onion address.", path=path)
-    raise TorError("key-unreadable", words)
+        if match := re.fullmatch(_KEY, path.read_bytes().strip()):
+            return match[1].decode()
+    explanation = N_(
+        "{path} is damaged or unreadable. Delete it to get a new onion address.", path=path
+    )
+    raise TorError("key-unreadable", explanation)
 
 
 def _save_key(path: Path, key: bytes) -> None:
     try:
         write_file(path, key + b"\n")
     except OSError as error:
-        words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
-        raise TorError("key-unsaved", words) from error
+        explanation = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
+        raise TorError("key-unsaved", explanation) from error
 
 
 async def _use_socks(context: Context, control: Control) -> None:
-    """Dial onion addresses through Tor's SOCKS port on loopback, starting with those that wait."""
+    """Dial onion addresses through Tor's SOCKS port, if it has one on loopback."""
     reply = await control.ask("GETINFO net/listeners/socks")
-    found = re.search(rb'"(?:127\.0\.0\.1|0\.0\.0\.0):([0-9]{1,5})"', reply)
-    if found and int(found[1]) < 1 << 16:
-        context.route.tor = Proxy(_HERE, int(found[1]))
+    match = re.search(rb'"(?:127\.0\.0\.1|0\.0\.0\.0):([0-9]{1,5})"', reply)
+    if match and int(match[1]) < 1 << 16:
+        context.route.tor = Proxy(_LOOPBACK, int(match[1]))
+        # As after sleep, this dials the addresses that wait for a retry, and so the onions among
+        # them.
         context.shell.deliver(events.Resumed())

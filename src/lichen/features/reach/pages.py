@@ -1,4 +1,12 @@
-"""Network → Without a server: the ways in which friends connect without a server."""
+"""Network → Without a server: the ways in which friends connect without a server.
+
+The *ways* are a port that the router forwards, an onion service of Tor, a friend who passes
+connections on (an *introducer*), and being an introducer for others, up to a limit of bytes a day.
+
+An ``OwnVisit`` is one request for a page. An open page polls its *watch*, and is updated when the
+version differs from the one that it was rendered with. The form calls the same method as the
+commands, in this process. The Network page uses ``people_of`` and ``version_of`` too.
+"""
 
 from msgspec.structs import replace
 
@@ -30,7 +38,10 @@ def version_of(visit: OwnVisit) -> str:
 
 
 async def show_reach(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show each way with what it exposes, its state and its switch."""
+    """Show each way with what it exposes, its state and its switch.
+
+    ``error`` is why a submitted form was refused.
+    """
     ways = Reach.of(visit.service).status()
     limit = ways.introducer.limit or LIMIT_BYTES_DEFAULT
     data = {
@@ -38,8 +49,9 @@ async def show_reach(visit: OwnVisit, error: ApiError | None) -> Answer:
         "version": version_of(visit),
         "faces": await visit.peer.faces(people_of(ways)),
     }
-    shown = shown_form(visit, "web/reach/reach.html", data, error)
-    return replace(shown, template_only={"reach": ways})
+    page = shown_form(visit, "web/reach/reach.html", data, error)
+    # ``template_only`` keeps the ways out of the page's JSON form.
+    return replace(page, template_only={"reach": ways})
 
 
 async def watch_reach(visit: OwnVisit) -> JsonValue:

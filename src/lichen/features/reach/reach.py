@@ -1,7 +1,19 @@
 """The owner's choice of ways to be reached, and the tasks that run them.
 
+A *way* lets friends connect to a peer behind a router, without a server. The status has four:
+
+    mapping      the router forwards a port; also the global IPv6 address
+    onion        an onion service of a local Tor
+    friends      a friend passes connections on to this peer; there is nothing to switch
+    introducer   this peer passes connections on for its friends
+
+The first two run as tasks, which report their state until they are cancelled. ``Reach`` collects
+the addresses and gives them to ``Addresses``, which offers them to friends. The methods and pages
+call ``Reach``.
+
 A way runs only in a listening peer, and is imported only once it is chosen. With a proxy, only the
-onion runs: the others would show friends, or the router, where the owner is.
+onion runs: the others would show friends, or the router, where the owner is. A *brief* peer runs
+for one command only, such as ``lichen sync``.
 """
 
 import asyncio
@@ -56,6 +68,7 @@ class _Runner:
         self._context = context
         self._on_change = on_change
         self._ended = asyncio.Event()
+        """Set when the current run is to end. Each run has its own."""
 
     def restart(self, port: int) -> None:
         """End the current run, and begin another unless the port is 0."""
@@ -66,6 +79,7 @@ class _Runner:
             self.task = start_job("reach", self._follow_port())
 
     async def _follow_port(self) -> None:
+        """Start a run whenever the last one has ended, for as long as the way is wanted."""
         while self.port:
             self._ended = asyncio.Event()
             way = partial(self._run, self._ended)
@@ -73,11 +87,15 @@ class _Runner:
             try:
                 await self._ended.wait()
             finally:
+                # The first cancellation lets the way undo what it has set up. The second interrupts
+                # that if it takes too long.
                 run.cancel()
                 await asyncio.wait([run], timeout=END_S_MAX)
                 run.cancel()
 
     async def _run(self, ended: asyncio.Event) -> None:
+        """Run the way once. If it raises, ``loops`` calls this again after a pause."""
+
         def report(state: WayState) -> None:
             if not ended.is_set():
                 self.state = state
@@ -88,7 +106,8 @@ class _Runner:
         try:
             way: Way = resolve_name(WAYS[self._name])
             await way(self._context, self.port, report)
-        finally:  # a way runs until it is no longer wanted, and then reports nothing
+        finally:
+            # After a deliberate end, ``report`` ignores this. Any other end is a bug in the way.
             report(WayState("failed", (), "error", _BROKEN))
 
 
@@ -100,11 +119,16 @@ class Reach(Part):
         self.addresses = Addresses(self._context)
         self.introducer = Introducer(self._context)
         self._port = 0
-        self._runners = {name: _Runner(name, self._context, self._offer) for name in WAYS}
+        """The port on which the peer listens; 0 before ``start`` and after ``close``."""
+        self._runners = {name: _Runner(name, self._context, self._offer_addresses) for name in WAYS}
         self._changed = asyncio.Event()
+        """Set when the state of a way may have changed."""
         self._offered: list[str] | None = None
-        self._context.route.watchers.append(self._apply)
-        self.introducer.on_change = self._offer
+        """The addresses last given to ``Addresses``; None until then, so that an empty first list
+        is given too.
+        """
+        self._context.route.watchers.append(self._update_runners)
+        self.introducer.on_change = self._offer_addresses
 
     async def start(self) -> None:
         """Start the chosen ways for the port on which the peer listens.
@@ -113,48 +137,52 @@ class Reach(Part):
         replace those that friends know of the lasting peer.
         """
         self._port = self._context.port
-        self._apply()
-        await self._wait(TOR_S_MAX, "onion", lambda state: bool(state.addresses))
+        self._update_runners()
+        await self._wait_while_trying(TOR_S_MAX, "onion", lambda state: bool(state.addresses))
 
     async def close(self) -> None:
         """End the ways. Friends keep the addresses, which the next run will probably have too."""
         self._port = 0
-        self._apply()
+        self._update_runners()
         self.introducer.close()
-        await asyncio.gather(*(each.task for each in self._runners.values() if each.task))
+        await asyncio.gather(*(runner.task for runner in self._runners.values() if runner.task))
 
     def on_network_change(self) -> None:
         """Ask the router again, after sleep or on another network. Tor reconnects by itself."""
-        self._apply(restarted="mapping")
+        self._update_runners(restarted="mapping")
 
     async def choose(self, name: str, is_on: bool, *, has_changed: bool = False) -> None:
-        """Switch a way, now and for later runs; one that has failed tries again at once.
+        """Switch "mapping" or "onion", now and for later runs. Raises ApiError.
 
-        ``has_changed`` says that its own settings are new. Raises ApiError.
+        A way that has failed tries again at once. So does one with ``has_changed``, which says that
+        its own settings are new.
         """
-        self._refuse_with_proxy(is_on and name != "onion")
+        self._refuse_with_proxy(is_revealing=is_on and name != "onion")
         # Durable: a peer that forgot "off" in a power cut would open the port again.
         saved = self._context.store.local.set_setting(f"reach-{name}", is_on, is_durable=True)
         is_stale = has_changed or self._runners[name].state.state == "failed"
-        self._apply(restarted=name if is_stale else "")
+        self._update_runners(restarted=name if is_stale else "")
         with store_errors():
             await asyncio.wrap_future(saved)
 
     def introduce(self, limit: int | None) -> None:
-        """Serve friends with this many bytes a day, or not at all. Raises ApiError."""
-        self._refuse_with_proxy(limit is not None)
+        """Serve friends with this many bytes a day, or not at all for None. Raises ApiError."""
+        self._refuse_with_proxy(is_revealing=limit is not None)
         self.introducer.set_limit(limit)
 
     async def settle(self, name: str, timeout_s: float) -> None:
-        """Wait briefly while a way is trying."""
-        await self._wait(timeout_s, name, lambda _state: False)
+        """Wait until a way is no longer trying, but for at most ``timeout_s``."""
+        await self._wait_while_trying(timeout_s, name, lambda _state: False)
 
     def status(self) -> Ways:
         """Return the state of all ways."""
         serving = self.introducer.status()
-        own = WayState("off", (), "limit", _USED_UP) if serving.is_used_up else WayState("ready")
-        introducer = self._status_of("introducer", own)
+        introducer_state = (
+            WayState("off", (), "limit", _USED_UP) if serving.is_used_up else WayState("ready")
+        )
+        introducer = self._status_of("introducer", introducer_state)
         friends = self._status_of("friends", WayState("ready", serving.addresses), "introducer")
+        # ``room_of`` returns the peer through which a tunnel address leads.
         through = tuple(peer for address in friends.addresses if (peer := room_of(address)))
         return Ways(
             mapping=self._status_of("mapping", self._runners["mapping"].state, "mapping", "ipv6"),
@@ -166,7 +194,10 @@ class Reach(Part):
         )
 
     def _status_of(self, name: str, state: WayState, *kinds: str) -> WayStatus:
-        """Return the status of a way, with the last use of these kinds of address."""
+        """Return the status of a way, with the last use of these ``kinds`` of address.
+
+        ``state`` applies only if the way is chosen and can run.
+        """
         is_chosen = self._is_chosen(name)
         if self._is_barred(name):
             state = WayState("off", (), "proxy", _PROXY)
@@ -190,11 +221,13 @@ class Reach(Part):
         )
 
     def _may_have_left_mapping(self) -> bool:
+        """Return whether a router may still forward a port that never expires, as after a crash."""
         task = self._runners["mapping"].task
         is_removing = task is not None and not task.done()
         return not is_removing and bool(self._context.store.local.setting(PERMANENT_SETTING))
 
     def _is_chosen(self, name: str) -> bool:
+        """Return whether a way is switched on; "friends" is while a friend serves this peer."""
         if name in WAYS:
             return self._context.store.local.setting(f"reach-{name}") is True
         serving = self.introducer.status()
@@ -203,29 +236,37 @@ class Reach(Part):
     def _is_barred(self, name: str) -> bool:
         return name != "onion" and self._context.route.proxy is not None
 
-    def _refuse_with_proxy(self, is_revealing: bool) -> None:
+    def _refuse_with_proxy(self, *, is_revealing: bool) -> None:
         if is_revealing and self._context.route.proxy is not None:
             raise ApiError("refused", _PROXY)
 
-    def _apply(self, restarted: str = "") -> None:
+    def _update_runners(self, restarted: str = "") -> None:
+        """Start and stop the ways as the choices, the port and the proxy demand.
+
+        The way named in ``restarted`` begins anew even if none of these has changed.
+        """
         for name, runner in self._runners.items():
             may_run = not self._is_barred(name) and (name == "onion" or not self._context.is_brief)
             port = self._port if may_run and self._is_chosen(name) else 0
             if port != runner.port or name == restarted:
                 runner.restart(port)
-        self._offer()
+        self._offer_addresses()
 
-    def _offer(self) -> None:
+    def _offer_addresses(self) -> None:
+        """Pass the addresses of all ways on, if they have changed, and wake those who wait."""
         self._changed.set()
-        found = [address for each in self._runners.values() for address in each.state.addresses]
-        found += self.introducer.status().addresses
-        if self._port and not self._context.is_brief and found != self._offered:
-            self._offered = found
-            self.addresses.offer(found)
+        addresses = [
+            address for runner in self._runners.values() for address in runner.state.addresses
+        ]
+        addresses += self.introducer.status().addresses
+        if self._port and not self._context.is_brief and addresses != self._offered:
+            self._offered = addresses
+            self.addresses.offer(addresses)
 
-    async def _wait(
+    async def _wait_while_trying(
         self, timeout_s: float, name: str, is_enough: Callable[[WayState], bool]
     ) -> None:
+        """Wait until a way is no longer trying, its state ``is_enough``, or the time is up."""
         runner = self._runners[name]
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):

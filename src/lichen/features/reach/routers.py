@@ -1,6 +1,12 @@
 """What the clients that ask the gateway to forward a port have in common.
 
-They hear only the gateway, and follow no redirect. Silence and broken answers raise OSError.
+The *gateway* is the home router. A *mapping* is its rule that forwards an *outer* port to this
+peer, so that friends can connect. PCP, NAT-PMP and UPnP each have a ``Client``. ``mapping.py``
+calls its ``probe`` first, then ``map`` for the mapping and for each renewal, and ``unmap`` at the
+end.
+
+Anybody on the network can answer, so the clients hear only the gateway, and follow no redirect.
+Silence and broken answers raise OSError.
 """
 
 import asyncio
@@ -17,24 +23,28 @@ from lichen.system.sockets import survive_resets
 from lichen.wire import pcp
 
 LIFETIME_S = 360
-"""Short, so that a renewal soon finds a router that has restarted or has another address."""
+"""The lifetime to ask for.
+
+It is short, so that a renewal soon finds a router that has restarted or has another address.
+"""
 RESEND_S = 0.25  # doubles with each datagram (RFC 6886)
 RENEW_S_MIN = 4.0  # between renewals, also unanswered ones (RFC 6887, 11.2.1)
 ANSWER_S_MAX = 10.0  # for a datagram with its repetitions, or a whole HTTP answer; some take 5 s
 DATAGRAM_BYTES_MAX = 2048  # PCP allows 1,100, and the answer to a search has a few hundred
 
-SECOND_NAT = "second-nat"
-REFUSED = "refused"
-FAULT = "router-fault"
+# The causes of a failure, as the status reports them.
+SECOND_NAT = "second-nat"  # the router has no public address: it is offline, or behind another one
+REFUSED = "refused"  # its settings forbid the mapping
+FAULT = "router-fault"  # it answers, but with another error or with nonsense
 NO_ANSWER = "no-answer"
 
 
 class RefusalError(OSError):
-    """The router answered, but forwards no port. The argument is the cause."""
+    """No port is forwarded, for a known reason. The argument is the cause, such as ``REFUSED``."""
 
 
 class Target(NamedTuple):
-    """The gateway to ask, and where it shall forward to."""
+    """The gateway to ask, and the own address and port to which it shall forward."""
 
     gateway: str
     host: str
@@ -45,6 +55,7 @@ class Client(ABC):
     """One protocol with one gateway."""
 
     name: str
+    """The protocol, which the status reports as the cause of a success."""
     is_permanent = False
     """Whether the mapping stays until it is removed."""
 
@@ -57,7 +68,10 @@ class Client(ABC):
 
     @abstractmethod
     async def map(self, outer_port: int) -> pcp.RouterAnswer:
-        """Make or renew the mapping, with this outer port if it is free."""
+        """Make or renew the mapping, with this outer port if it is free.
+
+        The answer has the outer address, and the port and lifetime that were granted.
+        """
 
     @abstractmethod
     async def unmap(self) -> None:
@@ -69,7 +83,10 @@ class Client(ABC):
 
 
 def is_public_ip(host: str) -> bool:
-    """Return whether a router's outer address can be reached from the internet."""
+    """Return whether a router's outer address can be reached from the internet.
+
+    The router's text may be anything. A name does not count, nor an address with a zone (``%``).
+    """
     return is_ip(host) and "%" not in host and is_public(host, set())
 
 
@@ -86,17 +103,22 @@ async def repeat[Parsed](
     parse: Callable[[bytes], Parsed | None],
     resend_s: float = RESEND_S,
 ) -> Parsed:
-    """Send rounds of datagrams to their hosts until an answer of the gateway can be parsed.
+    """Send UDP datagrams to ``port`` until an answer of the gateway can be parsed, and return that.
 
-    The pauses double, and the last round is repeated.
+    A round is a list of datagrams, each with the host to send it to, which may be a multicast
+    group. The pause after a round begins at ``resend_s`` and doubles, and the last round is
+    repeated. ``parse`` returns None for an answer to ignore.
+
+    After ``ANSWER_S_MAX`` it raises TimeoutError, or MaybeDeniedError if macOS seems to have kept
+    the last round from the local network.
     """
     loop = asyncio.get_running_loop()
-    survive_resets()
-    places = {
+    survive_resets()  # on Windows, a datagram to a closed port makes the next receive fail
+    address_infos = {
         host: socket.getaddrinfo(host, port, flags=socket.AI_NUMERICHOST)[0]
         for _, host in itertools.chain(*rounds)
     }
-    family, *_, gateway = places[target.gateway]
+    family, *_, gateway_address = address_infos[target.gateway]
     silence: OSError = TimeoutError()
     with socket.socket(family, socket.SOCK_DGRAM) as sock, suppress(TimeoutError):
         sock.setblocking(False)
@@ -106,7 +128,8 @@ async def repeat[Parsed](
                 silence = TimeoutError()
                 for datagram, host in datagrams:
                     try:
-                        sock.sendto(datagram, places[host][4])
+                        *_, destination = address_infos[host]
+                        sock.sendto(datagram, destination)
                     except OSError as error:  # a firewall forbids multicast, or macOS still asks
                         if may_be_denial(error, host):
                             silence = MaybeDeniedError(*error.args)
@@ -115,7 +138,7 @@ async def repeat[Parsed](
                         while True:
                             await asyncio.sleep(0)  # a flood must not hold up the peer
                             data, sender = await loop.sock_recvfrom(sock, DATAGRAM_BYTES_MAX)
-                            if sender[0] == gateway[0] and (parsed := parse(data)):
+                            if sender[0] == gateway_address[0] and (parsed := parse(data)):
                                 return parsed
                 resend_s *= 2
     raise silence

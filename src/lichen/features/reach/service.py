@@ -1,4 +1,10 @@
-"""Methods for the ways in which friends reach this peer without a server."""
+"""Methods for the ways in which friends reach this peer without a server.
+
+They answer the requests in ``api.py``, for the commands and the page, and leave the work to
+``Reach``. The ways ``mapping`` (a port that the router forwards) and ``onion`` (through Tor) run in
+the background. As an ``introducer``, this peer passes on connections between its friends, up to a
+limit of bytes a day. For each option of a request, None keeps the saved value and "" resets it.
+"""
 
 import os
 from pathlib import Path
@@ -22,11 +28,12 @@ async def get_reach(service: Service, _request: api.GetReach) -> Ways:
 
 
 async def set_reach(service: Service, request: api.SetReach) -> Ways:
-    """Switch a way on or off. Raises ApiError."""
+    """Switch a way on or off, and return the state of all ways. Raises ApiError."""
     reach = Reach.of(service)
     if request.way == "introducer":
         reach.introduce(_limit_bytes(reach, request.limit) if request.on else None)
     else:
+        # With new settings for Tor, a running onion service is restarted.
         has_changed = request.way == "onion" and request.on and _save_tor(service, request)
         await reach.choose(request.way, request.on, has_changed=has_changed)
         await reach.settle(request.way, request.wait_s)
@@ -34,17 +41,18 @@ async def set_reach(service: Service, request: api.SetReach) -> Ways:
 
 
 def _limit_bytes(reach: Reach, limit: int | str | None) -> int:
+    """Return the introducer's daily limit for a request's option. Raises ApiError."""
     if limit is None:
         return reach.introducer.status().limit or LIMIT_BYTES_DEFAULT
     if limit == "":
         return LIMIT_BYTES_DEFAULT
-    found = limit if isinstance(limit, int) else parse_size(limit)
-    if found is None or found <= 0:
-        words = N_(
+    size = limit if isinstance(limit, int) else parse_size(limit)
+    if size is None or size <= 0:
+        message = N_(
             "{value} is not a size. Examples: {examples}", value=limit, examples="500MB, 2GB"
         )
-        raise ApiError("usage", words)
-    return min(found, LIMIT_BYTES_MAX)
+        raise ApiError("usage", message)
+    return min(size, LIMIT_BYTES_MAX)
 
 
 def _save_tor(service: Service, request: api.SetReach) -> bool:
@@ -54,15 +62,18 @@ def _save_tor(service: Service, request: api.SetReach) -> bool:
     control = request.control
     file = request.password_file
     local = service.store.local
-    if file and not (Path(file).is_absolute() and os.path.isfile(file)):  # noqa: PTH113 (never raises)
+    # ``os.path.isfile`` never raises, whatever the text is.
+    if file and not (Path(file).is_absolute() and os.path.isfile(file)):  # noqa: PTH113
         raise no_file(Path(file))
-    given = {onion.CONTROL: control and onion.parse_control(control), onion.PASSWORD_FILE: file}
-    new = {
-        name: text for name, text in given.items() if text not in {None, local.setting(name) or ""}
+    requested = {onion.CONTROL: control and onion.parse_control(control), onion.PASSWORD_FILE: file}
+    changed = {
+        name: text
+        for name, text in requested.items()
+        if text not in {None, local.setting(name) or ""}
     }
-    for name, text in new.items():
+    for name, text in changed.items():
         local.set_setting(name, text or None)
-    return bool(new)
+    return bool(changed)
 
 
 METHODS = own_methods(get_reach, set_reach)

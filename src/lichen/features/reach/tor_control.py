@@ -1,7 +1,13 @@
 """A client of Tor's control port (control-spec): replies and authentication.
 
-Any local program can listen on such a port while Tor is not running. So the cookie is used only
-with SAFECOOKIE, where the other side first proves that it knows the file which it names.
+``onion.py`` uses it to add an onion service. Each line from Tor begins with a code: 250 for
+success, 650 for an event that can arrive at any time, or another for a refusal. A "-" after the
+code means that more lines follow, and a space ends the reply.
+
+Tor admits a client that knows a password, or the *cookie*: a secret in a file whose path Tor names.
+Any local program can listen on such a port while Tor is not running, and could name another secret
+file. So the cookie itself is never sent. It is used only with SAFECOOKIE, where the other side
+first proves that it knows the content of the file.
 """
 
 import asyncio
@@ -20,6 +26,10 @@ PASSWORD_BYTES_MAX = 1024  # read from its file, which may be another file by mi
 _SERVER_KEY = b"Tor safe cookie authentication server-to-controller hash"
 _CLIENT_KEY = b"Tor safe cookie authentication controller-to-server hash"
 _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t"}
+"""The escapes in Tor's quoted strings, besides octal ones.
+
+Any other character stands for itself.
+"""
 
 
 class TorError(Exception):
@@ -33,27 +43,27 @@ class TorError(Exception):
 
 def not_tor() -> TorError:
     """Return the error for a reply that Tor would not give."""
-    words = N_(
+    explanation = N_(
         "The control port does not answer as Tor does. Name the right one: "
         "lichen reach onion --control ADDRESS"
     )
-    return TorError("not-tor", words)
+    return TorError("not-tor", explanation)
 
 
 def not_permitted() -> TorError:
     """Return the error for a control socket or cookie that is closed to this user."""
-    words = N_(
+    explanation = N_(
         "You have no permission to use Tor. Join its group (on Debian: sudo adduser $USER "
         "debian-tor), log in again, and restart Lichen."
     )
-    return TorError("tor-permission", words)
+    return TorError("tor-permission", explanation)
 
 
 def find_in(reply: bytes, pattern: bytes) -> bytes:
-    """Return the group of a pattern in a reply. Raises ``TorError``."""
-    if (found := re.search(pattern, reply)) is None:
+    """Return the first group of a pattern in a reply. Raises ``TorError`` if it does not match."""
+    if (match := re.search(pattern, reply)) is None:
         raise not_tor()
-    return found[1]
+    return match[1]
 
 
 class Control:
@@ -68,7 +78,10 @@ class Control:
         self._writer.transport.abort()
 
     async def read_line(self, ends_at: float | None = None) -> bytes:
-        """Return the next line of a reply or an event."""
+        """Return the next line of a reply or an event.
+
+        ``ends_at`` is a deadline on the event loop's clock; with None, it waits without limit.
+        """
         try:
             async with asyncio.timeout_at(ends_at):
                 line = await self._reader.readline()
@@ -81,7 +94,10 @@ class Control:
         return line
 
     async def ask(self, command: str, if_refused: TorError | None = None) -> bytes:
-        """Send a command and return its reply, without events."""
+        """Send a command and return its reply. Events that arrive before its end are dropped.
+
+        ``if_refused`` replaces the general error for a refusal.
+        """
         self._writer.write(f"{command}\r\n".encode())
         reply = b""
         ends_at = asyncio.get_running_loop().time() + REPLY_S_MAX
@@ -93,12 +109,12 @@ class Control:
                 reply += line
             elif not line.startswith(b"650"):
                 # Only the code: the text may quote the command, and with it a secret.
-                words = N_(
+                explanation = N_(
                     "Tor refuses {command} with the code {code}. See its log.",
                     command=command.partition(" ")[0],
                     code=line[:3].decode(),
                 )
-                raise if_refused or TorError("tor-refuses", words)
+                raise if_refused or TorError("tor-refuses", explanation)
         raise not_tor()
 
     async def authenticate(self, password_file: Path | None) -> None:
@@ -111,29 +127,37 @@ class Control:
             await self._prove_cookie(cookie)
         elif b"HASHEDPASSWORD" in methods:
             password = await asyncio.to_thread(_read_password, password_file)
-            words = N_("Tor rejects the password. Correct it in {path}.", path=password_file)
-            await self.ask(f"AUTHENTICATE {password.hex()}", TorError("tor-wrong-password", words))
+            explanation = N_("Tor rejects the password. Correct it in {path}.", path=password_file)
+            await self.ask(
+                f"AUTHENTICATE {password.hex()}", TorError("tor-wrong-password", explanation)
+            )
         else:
+            # Tor offers the cookie, but this user cannot read it; or it offers no method that is
+            # used here.
             raise not_permitted() if b"SAFECOOKIE" in methods else not_tor()
 
     async def _prove_cookie(self, cookie: bytes) -> None:
+        """Check that the other side knows the cookie, and only then prove that this side does."""
         nonce = os.urandom(32)
         reply = await self.ask(f"AUTHCHALLENGE SAFECOOKIE {nonce.hex()}")
-        proof, its_nonce = (
+        proof, server_nonce = (
             bytes.fromhex(find_in(reply, name + rb"=([0-9A-Fa-f]{64})").decode())
             for name in (b"SERVERHASH", b"SERVERNONCE")
         )
-        signed = cookie + nonce + its_nonce
+        signed = cookie + nonce + server_nonce
         if not hmac.compare_digest(proof, hmac.digest(_SERVER_KEY, signed, "sha256")):
             raise not_tor()
         await self.ask(f"AUTHENTICATE {hmac.digest(_CLIENT_KEY, signed, 'sha256').hex()}")
 
 
 def _read_cookie(offer: bytes) -> bytes:
-    """Return the cookie that an offer names; empty if it cannot be read."""
+    """Return the cookie that the reply to PROTOCOLINFO names; empty if it cannot be read.
+
+    Raises ``TorError`` if the file has another size than a cookie.
+    """
     name = re.sub(
         rb"\\(?:([0-3][0-7]{2})|(.))",
-        lambda found: bytes([int(found[1], 8)]) if found[1] else _ESCAPES.get(found[2], found[2]),
+        lambda match: bytes([int(match[1], 8)]) if match[1] else _ESCAPES.get(match[2], match[2]),
         find_in(offer, rb'COOKIEFILE="((?:[^"\\]|\\.)*)"'),
     )
     path = Path(os.fsdecode(name))
@@ -146,15 +170,15 @@ def _read_cookie(offer: bytes) -> bytes:
 
 
 def _read_password(path: Path | None) -> bytes:
-    """Return the first line of the password file."""
+    """Return the first line of the password file. Raises ``TorError`` if there is none to read."""
     try:
         if path is not None and path.is_file():
             with path.open("rb") as file:
                 return file.readline(PASSWORD_BYTES_MAX).rstrip(b"\r\n")
     except OSError:
         pass
-    words = N_(
+    explanation = N_(
         "Tor wants a password. Write it into a file that you can read, and run: "
         "lichen reach onion --password-file FILE"
     )
-    raise TorError("tor-password", words)
+    raise TorError("tor-password", explanation)

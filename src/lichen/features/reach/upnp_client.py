@@ -1,7 +1,17 @@
 """Asks the gateway for a port by UPnP.
 
-Some routers grant only mappings without a lease. Such a mapping gets a random label, which is saved
-first. A later run recognises it by that after a crash, also from another address or port.
+A *mapping* is the router's rule that forwards an *outer* port to this peer. ``mapping.py`` calls
+``probe`` first, then ``map`` for the mapping and for each renewal, and ``unmap`` at the end. The
+probe searches by UDP for a *device*, whose description lists *services*, one for each line to the
+internet. These are called by HTTP, at the gateway's address whatever host their URLs name.
+
+UPnP deletes a mapping by its port, whoever made it. After a restart of the router, that port may
+belong to another machine, or to a rule of the owner's. So a mapping is checked before it is
+deleted.
+
+A mapping normally has a *lease*, after which it expires. Some routers grant only *permanent* ones.
+Such a mapping gets a random label, which is saved first. A later run recognises it by that after a
+crash, also from another address or port.
 """
 
 import asyncio
@@ -38,14 +48,20 @@ DEVICES_MAX = 3  # of one gateway that answer the search as routers
 PERMANENT_MAX = 8  # saved mappings without a lease; one can stay on each network that was left
 
 LABEL = "Lichen"
+"""The description of a mapping with a lease, which the owner sees in the router."""
 
+# UPnP's error codes.
 _FAILED = "501"
 _NOT_AUTHORIZED = "606"
 _NO_ENTRY = "714"
 _CONFLICT = "718"
 _ONLY_PERMANENT = {"402", "725"}
+"""725 says that leases are not supported. Some routers answer 402, invalid arguments, instead."""
 _FORBIDDEN = {"403", _NOT_AUTHORIZED, _CONFLICT}
-"""miniupnpd reports a conflict for every port that its rules forbid."""
+"""The codes that count as a refusal by the router's settings.
+
+The router software miniupnpd reports a conflict for every port that its rules forbid.
+"""
 
 
 class _Permanent(msgspec.Struct, frozen=True):
@@ -65,23 +81,29 @@ class Upnp(Client):
         super().__init__(target)
         self._local = local
         self._tried = tried
-        self._label = f"{LABEL} {secrets.token_hex(4)}"
+        self._permanent_label = f"{LABEL} {secrets.token_hex(4)}"
         self._location: upnp.Url
+        """The URL of the device's description. Set by ``probe``."""
         self._services: Sequence[upnp.Service] = ()
         self._service: upnp.Service | None = None
         self._outer_port = 0
-        """The port of the last request, unless that was refused."""
+        """The port of the last request, which may be mapped even without an answer; 0 if refused.
+        """
         self._granted_port = 0
+        """The port that the router has confirmed to this client; 0 for none."""
 
     async def probe(self) -> None:
-        """Search. Many routers hear only multicast, and some only a search for everything."""
+        """Search for a device that has not been tried.
+
+        Many routers hear only multicast, and some only a search for everything.
+        """
         gateway = self.target.gateway
 
         def parse(data: bytes) -> upnp.Url | None:
             url = upnp.parse_location(data)
             return None if url in self._tried else url
 
-        searches = [(each, host) for each in upnp.SEARCHES for host in (gateway, upnp.GROUP)]
+        searches = [(search, host) for search in upnp.SEARCHES for host in (gateway, upnp.GROUP)]
         rounds = [searches] * NARROW_SEARCHES
         if not self._tried:
             rounds.append([*searches, (upnp.SEARCH_ALL, gateway)])
@@ -93,9 +115,13 @@ class Upnp(Client):
         return Upnp(self.target, self._local, tried) if len(tried) < DEVICES_MAX else None
 
     async def map(self, outer_port: int) -> pcp.RouterAnswer:
-        """Ask for the outer address, and then for one port after another."""
+        """Ask for the outer address, and then for one port after another.
+
+        The order is ``outer_port``, the peer's own port, and some random ones.
+        """
         self._services = self._services or await self._read_services()
         service, host = await self._choose_service()
+        # The first request, or the router has changed to another line.
         if service != self._service:
             with suppress(OSError):
                 await self.unmap()
@@ -113,10 +139,12 @@ class Upnp(Client):
             if not error:
                 self._granted_port = port
                 return pcp.RouterAnswer(0, host, port, LIFETIME_S)
-            if port == self._granted_port:  # the caller starts anew, so that we never hold two
+            # A failed renewal. The caller removes the mapping and starts anew, so that this peer
+            # never holds two ports.
+            if port == self._granted_port:
                 break
             self._outer_port = 0
-            self._forget(port, self._label)
+            self._forget(port, self._permanent_label)
         raise RefusalError(REFUSED if error in _FORBIDDEN else FAULT)
 
     async def unmap(self) -> None:
@@ -133,8 +161,11 @@ class Upnp(Client):
         raise RefusalError(NO_ANSWER if response.status == HTTPStatus.OK else FAULT)
 
     async def _choose_service(self) -> tuple[upnp.Service, str]:
-        """Return the first service with a public address, if possible a connected one."""
-        found = []
+        """Return the first service with a public address, and that address. Raises RefusalError.
+
+        A line that is down can still report an address, so a connected one is preferred.
+        """
+        public_services = []
         causes = set()
         for service in self._services:
             try:
@@ -143,33 +174,41 @@ class Upnp(Client):
                 continue
             causes.add(REFUSED if fields.get("errorCode") in _FORBIDDEN else SECOND_NAT)
             if is_public_ip(host := fields.get("NewExternalIPAddress", "")):
-                found.append((service, host))
+                public_services.append((service, host))
                 if service == self._services[-1] or not await self._is_down(service):
                     return service, host
-        if not found:
-            raise RefusalError(REFUSED if REFUSED in causes else SECOND_NAT if causes else FAULT)
-        return found[0]
+        if public_services:
+            return public_services[0]
+        if REFUSED in causes:
+            raise RefusalError(REFUSED)
+        raise RefusalError(SECOND_NAT if causes else FAULT)
 
     async def _is_down(self, service: upnp.Service) -> bool:
+        """Return whether a service says that its line is not connected. No answer counts as up."""
         with suppress(OSError):
             status = (await self._call("GetStatusInfo", {}, service)).get("NewConnectionStatus")
             return status not in {None, "Connected", "Up"}
         return False
 
     async def _add(self, port: int) -> str:
-        """Return the router's error, or "" for none."""
+        """Add or renew a mapping, a permanent one if need be. Return the error code, or ""."""
         error = await self._add_for(port, LIFETIME_S, LABEL)
         if error in _ONLY_PERMANENT:
+            # The port is mapped already. A router may replace that mapping with this one, which
+            # would be deleted later.
             if port != self._granted_port and "NewInternalClient" in await self._look_up(port):
-                return _CONFLICT  # a router may replace that mapping, and we would delete it later
+                return _CONFLICT
             self.is_permanent = True
-            if (new := _Permanent(self.target.gateway, port, self._label)) not in self._saved():
-                self._save([new, *self._saved()])
-            error = await self._add_for(port, 0, self._label)
+            if (
+                mapping := _Permanent(self.target.gateway, port, self._permanent_label)
+            ) not in self._saved():
+                self._save([mapping, *self._saved()])
+            error = await self._add_for(port, 0, self._permanent_label)
         return error
 
     async def _add_for(self, port: int, lifetime_s: int, label: str) -> str:
-        arguments = _key(port) | {
+        """Send one request for a mapping; a lifetime of 0 is permanent. Return the error, or ""."""
+        arguments = _mapping_key(port) | {
             "InternalPort": self.target.port,
             "InternalClient": self.target.host,
             "Enabled": 1,
@@ -179,13 +218,17 @@ class Upnp(Client):
         return (await self._call("AddPortMapping", arguments)).get("errorCode", "")
 
     async def _look_up(self, port: int) -> dict[str, str]:
+        """Return the router's entry for an outer port, or a dict with ``errorCode``."""
         try:
-            return await self._call("GetSpecificPortMappingEntry", _key(port))
+            return await self._call("GetSpecificPortMappingEntry", _mapping_key(port))
         except OSError:
             return {"errorCode": _FAILED}
 
     async def _is_ours(self, port: int) -> bool:
-        """Return whether we made a mapping. The owner can forward a port to this peer, too."""
+        """Return whether Lichen made the mapping of a port.
+
+        That it leads to this peer is not enough, since the owner can forward a port by hand too.
+        """
         entry = await self._look_up(port)
         is_granted = port == self._granted_port
         if error := entry.get("errorCode"):  # without a lookup, a renewal shows whose it is
@@ -193,22 +236,30 @@ class Upnp(Client):
         inner = entry.get("NewInternalClient"), entry.get("NewInternalPort")
         label = entry.get("NewPortMappingDescription", LABEL)
         leads_here = inner == (self.target.host, str(self.target.port))
-        return leads_here and (is_granted or label in {LABEL, self._label})
+        return leads_here and (is_granted or label in {LABEL, self._permanent_label})
 
     async def _delete(self, port: int, label: str = "") -> None:
-        if "errorCode" not in await self._call("DeletePortMapping", _key(port)):
-            self._forget(port, label or self._label)
+        """Delete a mapping, and forget it if it was saved as permanent.
+
+        ``label`` is the one that it was saved with, if that is not this client's.
+        """
+        if "errorCode" not in await self._call("DeletePortMapping", _mapping_key(port)):
+            self._forget(port, label or self._permanent_label)
 
     async def _delete_leftovers(self) -> None:
-        """Delete the permanent mappings that earlier clients have left on this router."""
-        saved = [each for each in self._saved() if each.gateway == self.target.gateway]
-        for port in {each.outer_port for each in saved}:
+        """Delete the permanent mappings that earlier clients have left on this router.
+
+        Another network's router can have the same address, so the random label must match too.
+        """
+        saved = [mapping for mapping in self._saved() if mapping.gateway == self.target.gateway]
+        for port in {mapping.outer_port for mapping in saved}:
             entry = await self._look_up(port)
             label = entry.get("NewPortMappingDescription", "")
             if _Permanent(self.target.gateway, port, label) in saved:
                 await self._delete(port, label)
 
     def _saved(self) -> list[_Permanent]:
+        """Return the permanent mappings that may still exist on any router, newest first."""
         return msgspec.convert(self._local.setting(PERMANENT_SETTING) or [], list[_Permanent])
 
     def _save(self, mappings: list[_Permanent]) -> None:
@@ -218,7 +269,7 @@ class Upnp(Client):
 
     def _forget(self, port: int, label: str) -> None:
         gone = _Permanent(self.target.gateway, port, label)
-        self._save([each for each in self._saved() if each != gone])
+        self._save([mapping for mapping in self._saved() if mapping != gone])
 
     async def _call(
         self, action: str, arguments: Mapping[str, object], service: upnp.Service | None = None
@@ -237,6 +288,7 @@ class Upnp(Client):
 
     async def _request(self, url: upnp.Url, body: bytes = b"", **more: str) -> HttpResponse:
         host = self.target.gateway
+        # After a change of network, another machine may have the gateway's address.
         if source_address(host) != self.target.host:
             raise OSError("on this network, the address is not the gateway's")
         headers = {"Accept": "*/*", "Content-Type": 'text/xml; charset="utf-8"', **more}
@@ -250,5 +302,6 @@ class Upnp(Client):
             raise OSError(*error.args) from error
 
 
-def _key(port: int) -> dict[str, object]:
+def _mapping_key(port: int) -> dict[str, object]:
+    """Return the arguments that identify a mapping. An empty remote host means any."""
     return {"RemoteHost": "", "ExternalPort": port, "Protocol": "TCP"}

@@ -1,7 +1,11 @@
 """What the ways of being reached have in common.
 
+A *way* lets friends connect to a peer behind a router: by a port that the router forwards
+(``mapping.py``), or by an onion service of Tor (``onion.py``). ``reach.py`` imports a way only once
+the owner has chosen it, so what it shares with them is here.
+
 A way is a coroutine that runs until it is cancelled. It reports each change of its state, retries
-by itself, and undoes what it has set up before it ends. A change of network restarts it.
+by itself, and undoes what it has set up before it ends. A change of network restarts the mapping.
 """
 
 from collections.abc import Awaitable, Callable
@@ -13,15 +17,19 @@ from lichen.node.runtime.context import Context
 from lichen.words import Phrase
 
 PERMANENT_SETTING = "mapping-permanent"
-"""The mappings without a lease that routers may still hold."""
+"""The setting that lists forwarded ports which never expire, and which routers may still hold.
+
+The UPnP client writes it, and ``reach.py`` warns of these ports while the way is off.
+"""
 
 
 class WayState(msgspec.Struct, frozen=True):
     """The state that a running way reports."""
 
     state: State
+    """"trying", "ready" or "failed"; "off" while the way does not run."""
     addresses: tuple[str, ...] = ()
-    """The multiserver addresses that friends can dial."""
+    """The addresses that friends can dial, such as ``net:HOST:PORT~shs:KEY``."""
     cause: str = ""
     """For programs: the protocol that worked, or why none did, such as ``second-nat``."""
     explanation: Phrase | None = None

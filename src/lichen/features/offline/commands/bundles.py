@@ -1,4 +1,12 @@
-"""``bundle``: offline exchange of messages and blobs in a file."""
+"""``bundle``: offline exchange of messages and blobs in a file.
+
+One person writes a *clock* file, which lists how much they have of each feed. Their friend answers
+with a *bundle* of the messages and blobs (attached files) that are lacking, which the first then
+reads. The peer does the work (``offline/bundles.py``); these commands send the requests and print
+the reports. Paths are made absolute, because a running peer has another working directory.
+
+The docstrings of the commands are their help texts.
+"""
 
 from pathlib import Path
 
@@ -26,8 +34,8 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
 
     It names the feeds that you keep and the files that you lack, and contains no messages.
     """
-    made = await session.ask(api.MakeClock(absolute_path(file), force))
-    session.out.value(made, _("Your clock is in {path}").format(path=file))
+    clock_file = await session.ask(api.MakeClock(absolute_path(file), force))
+    session.out.value(clock_file, _("Your clock is in {path}").format(path=file))
     session.out.flush()
     session.out.info(_("Your friend continues with: lichen bundle create FILE --clock CLOCK"))
 
@@ -80,15 +88,15 @@ async def create_command(
         )
         async for report in request.stream(client):
             if out.is_error_tty:
-                out.progress(_written_words(report))
+                out.progress(_written_summary(report))
         assert report is not None, "the stream ends with a report or with an error"
         names = Names(client)
         await names.learn([report.recipient])
     out.end_progress()
-    words = _("The bundle for {name} is in {path}").format(
+    heading = _("The bundle for {name} is in {path}").format(
         name=names.name(report.recipient), path=file
     )
-    out.value(report, f"{words}\n{_written_words(report)}")
+    out.value(report, f"{heading}\n{_written_summary(report)}")
     out.flush()
     out.info(_("Your friend continues with: lichen bundle read FILE"))
 
@@ -112,30 +120,34 @@ async def read_command(session: Session, file: Path, anyway: bool, force: bool) 
     async with session.client() as client:
         async for report in api.ReadBundle(absolute_path(file), anyway or force).stream(client):
             if report.done:
-                _report_read(out, report)
+                _print_read_report(out, report)
             elif out.is_error_tty:
-                out.progress(_read_words(report))
+                out.progress(_read_summary(report))
     assert report is not None, "the stream ends with a report or with an error"
     warn_if_paused(out, report.paused)
+    # Unwanted messages and files above the size limit are left out by the owner's own settings, so
+    # they are no failure. For a file that is cut off, the stream has raised an error after its last
+    # report.
     if not (report.gaps or report.refused or report.forks or report.blobs_refused):
         return Exit.DONE
     return Exit.PARTLY_DONE if report.has_valid_content else Exit.INVALID
 
 
-def _report_read(out: Output, report: api.ReadReport) -> None:
+def _print_read_report(out: Output, report: api.ReadReport) -> None:
     out.end_progress()
-    out.value(report, _read_words(report))
+    out.value(report, _read_summary(report))
     out.flush()
     for line in _left_out_lines(report):
         out.info(line)
-    for error in report.rejected:
-        place = _("{author}, message {sequence}").format(
-            author=short_id(error.author or ""), sequence=WORDS.number(error.sequence)
+    for rejection in report.rejected:
+        which_message = _("{author}, message {sequence}").format(
+            author=short_id(rejection.author or ""), sequence=WORDS.number(rejection.sequence)
         )
-        out.info(f"{place}: {_(error.reason)}")
+        out.info(f"{which_message}: {_(rejection.reason)}")
 
 
 def _left_out_lines(report: api.ReadReport) -> list[str]:
+    """Return a line for each reason for which something in the bundle was not kept."""
     causes = (
         (
             report.unwanted,
@@ -164,13 +176,13 @@ def _left_out_lines(report: api.ReadReport) -> list[str]:
         ),
     )
     return [
-        words.format(count=WORDS.number(count), maker=report.maker)
-        for count, words in causes
+        template.format(count=WORDS.number(count), maker=report.maker)
+        for count, template in causes
         if count
     ]
 
 
-def _written_words(report: api.WriteReport) -> str:
+def _written_summary(report: api.WriteReport) -> str:
     return _("Messages: {messages}. Feeds: {feeds}. Files: {blobs}.").format(
         messages=WORDS.number(report.messages),
         feeds=WORDS.number(report.feeds),
@@ -178,7 +190,7 @@ def _written_words(report: api.WriteReport) -> str:
     )
 
 
-def _read_words(report: api.ReadReport) -> str:
+def _read_summary(report: api.ReadReport) -> str:
     return _("New messages: {accepted}. Already here: {duplicates}. New files: {blobs}.").format(
         accepted=WORDS.number(report.accepted),
         duplicates=WORDS.number(report.duplicates),

@@ -1,4 +1,13 @@
-"""``sync``: exchange messages once, and report which peers have the owner's."""
+"""``sync``: exchange messages once, and report which peers have the owner's.
+
+The command uses the running peer, or else opens a temporary one. The peer does the work and streams
+reports (``offline/sync.py``), and this module prints them. A *replica* is a peer that has confirmed
+the owner's newest message. While a peer is *guarded*, as after a restore, it waits for its own feed
+to come back from others, and neither publishes nor sends own messages.
+
+An incomplete sync ends with an ``ApiError`` named after the report's outcome, which sets the exit
+code. The docstring of the command is its help text.
+"""
 
 import time
 from typing import TYPE_CHECKING
@@ -31,6 +40,7 @@ _STATES = {
     "not-replicating": _("does not keep your messages; ask them to follow you"),
     "no-feeds": _("keeps no messages, like a room"),
 }
+"""The text for each state of a peer, except ``unreachable``, which is shown with its reason."""
 
 
 @command(
@@ -92,14 +102,16 @@ async def sync_command(
         online_client(session.home, session.settings, all_apps(), timeout_s) as client,
         session.checking(client),
     ):
-        named = [await _peer(client, text) for text in peers]
+        named_peers = [await _address_or_id(client, text) for text in peers]
+        # Opening the peer has used some of the time.
         left_s = max(deadline - time.monotonic(), 0)
-        async for report in api.Sync(left_s, replicas, tuple(named)).stream(client):
+        async for report in api.Sync(left_s, replicas, tuple(named_peers)).stream(client):
             if out.is_error_tty:
                 out.progress(_summary(report))
         assert report is not None, "the stream ends with a report or with an error"
         names = Names(client)
         await names.learn(peer.id for peer in report.peers)
+        # A temporary peer makes no automatic backup in the background.
         await back_up_if_due(out, client)
     out.end_progress()
     if not out.is_json and report.peers:
@@ -108,28 +120,31 @@ async def sync_command(
     out.flush()
     if limited := limited_words(report.limited_feeds or ()):
         out.warning(limited)
+    # The own feed is forked, so publishing has stopped. That is reported instead of what the sync
+    # lacks.
     if report.paused and report.paused.reason == "fork":
         raise ApiError(report.outcome, *pause_words(report.paused))
-    for words in publishing_words(report):
-        out.warning(words)
+    for warning in publishing_words(report):
+        out.warning(warning)
     if report.outcome != Exit.DONE.slug:
         raise ApiError(report.outcome, *_shortfall(report, names))
 
 
-async def _peer(client: "Client", text: str) -> str:
+async def _address_or_id(client: "Client", text: str) -> str:
     """Return an address unchanged, and resolve anything else to an id."""
     typed = clean_pasted(text)
     return typed if feed_in(typed) else await resolve_id(client, text, FEED)
 
 
 def _summary(report: api.SyncReport) -> str:
+    """Return the line with the totals. A ``sequence`` of 0 means that the own feed is empty."""
     if report.sequence:
-        words = _("New messages: {received}. Peers that have all of yours: {replicas}.")
+        template = _("New messages: {received}. Peers that have all of yours: {replicas}.")
     elif report.is_guarded:
-        words = _("New messages: {received}. None of your own has come back yet.")
+        template = _("New messages: {received}. None of your own has come back yet.")
     else:
-        words = _("New messages: {received}. You have published nothing yet.")
-    return words.format(
+        template = _("New messages: {received}. You have published nothing yet.")
+    return template.format(
         received=WORDS.number(report.received), replicas=WORDS.number(report.replicas)
     )
 
@@ -141,14 +156,14 @@ def _show_peers(out: Output, report: api.SyncReport, names: Names) -> None:
             f"{WORDS.number(peer.sequence)}/{WORDS.number(report.sequence)}",
             WORDS.number(peer.received),
             WORDS.number(peer.sent),
-            _STATES.get(peer.state) or _unreached(peer.reason or ""),
+            _STATES.get(peer.state) or _unreached_text(peer.reason or ""),
         ]
         for peer in report.peers
     ]
     out.table([_("Peer"), _("Has of yours"), _("Received"), _("Sent"), _("State")], rows)
 
 
-def _unreached(reason: str) -> str:
+def _unreached_text(reason: str) -> str:
     from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
 
     if reason == "no-address":
@@ -172,7 +187,7 @@ def _shortfall(report: api.SyncReport, names: Names) -> tuple[str, str]:
         return _("Your newest message was not confirmed by {names}.").format(names=lacking), hint
     if not report.is_caught_up:
         return _("The time ran out before everything was exchanged."), hint
-    words = _("Too few peers have your newest message: {count} of {wanted}.")
+    template = _("Too few peers have your newest message: {count} of {wanted}.")
     count = WORDS.number(report.replicas)
     wanted = WORDS.number(report.replicas_wanted)
-    return words.format(count=count, wanted=wanted), hint
+    return template.format(count=count, wanted=wanted), hint
