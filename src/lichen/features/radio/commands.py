@@ -179,8 +179,6 @@ def _modem_lines(modem: api.ModemStatus, names: Names, out: Output) -> Iterator[
         heard = [
             f"{station.name} ({WORDS.ago(station.heard_at, now)})" for station in modem.stations
         ]
-        # Call signs come from the air, so ``safe_line`` keeps their control characters from the
-        # terminal.
         yield f"{_('Stations heard')}: {safe_line(', '.join(heard)) or '-'}"
     for title, waiting in (_("To send"), modem.outgoing), (_("To receive"), modem.incoming):
         yield from (

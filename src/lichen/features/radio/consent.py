@@ -81,7 +81,8 @@ class Consents:
     def _indexed(self) -> tuple[int, list[Stored]]:
         """Return up to where the index is complete, and the radio messages up to there.
 
-        The result is 0 and none if the index may lack rows, as during a rebuild.
+        The result is ``(0, [])`` if the index may lack rows, as during a rebuild. The caller then
+        searches the whole log.
         """
         views = self._store.views
         # ``folded`` gives the intervals of the log that are indexed.
@@ -102,7 +103,8 @@ class Consents:
             return 0
         last = min(log.audited(feed), self._clock.get(feed, 0))
         changes = self.changes.get(feed, [])
-        # A consent or withdrawal counts only once its own signature is verified.
+        # Only changes up to ``last`` count. An unverified consent allows nothing yet, and what
+        # follows an unverified withdrawal is beyond ``last`` too.
         count = bisect_right(changes, last)
         if count % 2 == 1:
             return last

@@ -1,8 +1,9 @@
 """The airtime that each modem has used lately, in a file that no backup contains.
 
-*Airtime* is how long a radio modem transmits. The law limits it, so each modem has a *budget* for
-any hour, which must hold across restarts and kills. So a modem's use is saved here before each
-transmission, through ``Radios``. A backup would bring back an outdated record, and allow too much.
+*Airtime* is how long a radio modem transmits. The law limits it on many frequencies, so each modem
+has a *budget* for any hour, which must hold across restarts and kills. So a modem's use is saved
+here before each transmission, through ``Radios``. A backup would bring back an outdated record, and
+allow too much.
 
 In doubt, the ledger counts too much. The times in the file are seconds since the computer started,
 because nobody can set that clock; in memory they are on the event loop's clock. The time for which

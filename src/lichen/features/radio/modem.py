@@ -3,9 +3,9 @@
 KISS is the protocol that passes *frames* (radio packets) to and from a modem. A *line* is the open
 serial port or TCP connection. ``Transceiver`` owns a ``Modem``, and decides what it sends.
 
-*Airtime*, for which the modem transmits, is limited by law, and is counted for the time of
-``send``. So a frame is written at once or dropped, and what the system still holds for a modem that
-is lost or stuck is discarded.
+*Airtime*, for which the modem transmits, is limited by law on many frequencies, and is counted for
+the time of ``send``. So a frame is written at once or dropped, and what the system still holds for
+a modem that is lost or stuck is discarded.
 
 KISS is neither encrypted nor authenticated, so it never goes through a proxy such as Tor. If the
 owner has set one, only ``localhost`` and private IP addresses are dialled, and no other name is
@@ -331,8 +331,7 @@ class _Serial:
         # With its start and stop bits, a byte takes ten.
         async with asyncio.timeout(WRITE_S_MAX + 10 * len(data) / self._port.baudrate):
             await self._run(lambda: self._port.write(data))
-            # Poll until the system has passed the bytes on. Waiting for that in a thread could not
-            # be cancelled.
+            # The frame counts as written only once it has left the system's buffer.
             while await self._run(lambda: self._port.out_waiting):  # noqa: ASYNC110 (no event)
                 await asyncio.sleep(PAUSE_S)
 

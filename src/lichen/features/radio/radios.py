@@ -220,8 +220,8 @@ class Radios(Part):
         now = asyncio.get_running_loop().time()
         unknown_at = self._ledger.unknown_at
         budget = Budget(setup.duty, self._spent(setup))
-        # A budget with just the unknown use, to see whether that still counts. The amount does not
-        # matter.
+        # A budget with just the unknown use, to see whether that still counts. Any positive amount
+        # will do; ``duty`` is 0 for a modem that only listens, whose use is thus never unknown.
         unknown = Budget(setup.duty, [] if unknown_at is None else [(unknown_at, setup.duty)])
         stopped = ModemStatus(
             **msgspec.structs.asdict(setup),

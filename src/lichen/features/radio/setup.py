@@ -3,11 +3,11 @@
 The command and the web form both end up in ``parse_setup``. Numbers may have units, decimal commas
 and separators of thousands.
 
-The settings decide how *airtime*, the time of transmitting, is counted. The law limits it, so the
-owner must either give a *share* (``duty``, a percentage of any hour) or choose to listen only. A
-LoRa board is described by spreading factor, bandwidth and coding rate, and any other modem by its
-bit rate. A *MeshCore* board is a LoRa board that Lichen sets up itself, so it also needs a
-frequency. In a ``Setup``, what does not apply is 0.
+The settings decide how *airtime*, the time of transmitting, is counted. The law limits it on many
+frequencies, so the owner must either give a *share* (``duty``, a percentage of any hour) or choose
+to listen only. A LoRa board is described by spreading factor, bandwidth and coding rate, and any
+other modem by its bit rate. A *MeshCore* board is a LoRa board that Lichen sets up itself, so it
+also needs a frequency. In a ``Setup``, LoRa settings and frequency are 0 where they do not apply.
 """
 
 import math
@@ -171,7 +171,7 @@ def _choose(typed: str, name: str, choices: dict[str, int]) -> int:
 def _parse_number(typed: str, name: str, least: int, most: int) -> float:
     """Read ``1,200 bit/s``, ``450ms`` or ``0,1 %``. Raises ApiError outside the range."""
     text = _UNIT.sub("", typed.lower()).replace(",", ".")
-    # Where no value has thousands, ``1.200`` is a decimal fraction.
+    # ``1.200`` means 1200, but 1.2 for a setting that cannot reach 1000, such as a percentage.
     if most >= 1000 and _THOUSANDS.fullmatch(text):
         text = text.replace(".", "")
     if re.fullmatch(r"[0-9]*\.?[0-9]+", text) and least <= float(text) <= most:

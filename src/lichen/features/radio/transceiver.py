@@ -5,8 +5,9 @@ that was heard, and returns *effects*: transmit a frame, store a message, wake m
 Callbacks here only note what has happened; the single task ``_run`` turns that into events.
 ``Radios`` makes a ``Transceiver`` for each modem.
 
-*Airtime*, for which the modem transmits, is limited by law. It is saved before each frame, so that
-a kill cannot lose any. While it cannot be saved, the station is told that it has no modem.
+*Airtime*, for which the modem transmits, is limited by law on many frequencies. It is saved before
+each frame, so that a kill cannot lose any. While it cannot be saved, the station is told that it
+has no modem.
 
 A plain modem says nothing about the frames that it is given. A *MeshCore* board reports the end of
 each, and the station waits for that.

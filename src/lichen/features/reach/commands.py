@@ -4,8 +4,9 @@ The *ways* are ``mapping`` (a port that the router forwards, and the IPv6 addres
 (through Tor), ``friends`` (through a friend who passes connections on) and ``introducer`` (this
 peer passes them on for others). All but ``friends`` can be switched.
 
-A way is *ready* once it has an address. It is shown as *works* only once a friend has come in
-through it, because a provider may block a port that the router has granted.
+A way is *ready* once it is set up; an onion has its address earlier, while Tor still publishes it.
+A ready way is shown as *works* only once a friend has come in through it, because a provider may
+block a port that the router has granted.
 
 ``lichen status`` also uses ``reach_rows`` and ``print_labelled``. The docstrings of the commands
 are their help texts.

@@ -2,9 +2,10 @@
 
 ``Reach`` runs ``keep_mapped`` while the owner has this way switched on, and offers the reported
 addresses to friends. A *mapping* is the router's rule that forwards an *outer* port to this peer,
-for a limited lifetime. It can be requested by PCP, NAT-PMP or UPnP, each with a ``Client``. All are
-*probed*, with a request that changes nothing, and tried in the order of the router's answers. IPv6
-needs no forwarding, so its address is offered at once, and PCP only tries to open the firewall.
+for a limited lifetime. It can be requested by PCP, NAT-PMP or UPnP, each with a ``Client``. Until
+one succeeds, they are *probed* with a request that changes nothing, each a moment after the last,
+and tried in the order of the router's answers. IPv6 needs no forwarding, so its address is offered
+at once, and PCP only tries to open the firewall.
 
 Each renewal is a whole request, so it also restores what a restarted router has forgotten, and
 shows a new outer address. Nothing is sent with a proxy, or for an address on which the peer does

@@ -50,7 +50,8 @@ async def show_reach(visit: OwnVisit, error: ApiError | None) -> Answer:
         "faces": await visit.peer.faces(people_of(ways)),
     }
     page = shown_form(visit, "web/reach/reach.html", data, error)
-    # ``template_only`` keeps the ways out of the page's JSON form.
+    # The ways are not public, so ``template_only`` keeps them from scripts that read the page's
+    # JSON form.
     return replace(page, template_only={"reach": ways})
 
 

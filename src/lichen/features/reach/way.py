@@ -27,7 +27,7 @@ class WayState(msgspec.Struct, frozen=True):
     """The state that a running way reports."""
 
     state: State
-    """"trying", "ready" or "failed"; "off" while the way does not run."""
+    """``trying``, ``ready`` or ``failed``; ``off`` while the way does not run."""
     addresses: tuple[str, ...] = ()
     """The addresses that friends can dial, such as ``net:HOST:PORT~shs:KEY``."""
     cause: str = ""
