@@ -1,5 +1,20 @@
 """Requests and results of the ``social.`` methods.
 
+Each request class declares one method, and its fields are the method's arguments. Commands, pages
+and other programs use these classes, and ``docs/reference/api.md`` is generated from their
+docstrings. The functions that answer them are in the modules that ``app.py`` lists.
+
+    METHOD       the method's name
+    POSITIONAL   the members that may also be given as bare arguments, in this order
+    LOCK         a lock that is held during the call, so that calls which share it take turns
+    READS        "always" if the method only reads, and so works on a read-only data folder
+    IS_PRIVATE   the method publishes nothing unencrypted, so it need not refuse ``recps``
+
+The *owner* is the person whose key the peer holds. A *circle* is a group of people who decide
+together, in public or in private. A *move* is somebody's change to a new identity, which the new
+feed announces in a *claim*. A feed is *hidden* if the owner blocks or mutes it, or hides it because
+of other people's blocks. The *heads* of a thread are its messages that no other one links to.
+
 A stored message appears in results as ``{key, value, timestamp}``.
 """
 
@@ -30,6 +45,7 @@ PeopleKind = Literal[
     "introducers",
 ]
 PEOPLE_KINDS: dict[str, PeopleKind] = {kind: kind for kind in get_args(PeopleKind)}
+"""Maps each kind to itself, so that a lookup both validates a text and narrows its type."""
 
 
 class PublishRequest(Request[Published], kw_only=True):
@@ -38,7 +54,7 @@ class PublishRequest(Request[Published], kw_only=True):
     dry_run: bool = False
     """Check and return the content, but publish nothing."""
     recps: Json = None
-    """Refused, even as an empty list: the message would not be encrypted."""
+    """Recipients. Refused, even as an empty list: the message would not be encrypted."""
 
 
 class PublishPost(PublishRequest):
@@ -143,7 +159,8 @@ class HasPublicNetwork(Request[bool]):
 class ListSharedCircles(Request[list[str]]):
     """List the ids of the owner's circles that somebody is a member of.
 
-    A public block keeps the owner's answers there from them.
+    Ask before blocking a person in public: that block would keep the owner's answers in these
+    circles from them.
     """
 
     METHOD = "social.sharedCircles"
@@ -253,7 +270,7 @@ class Named(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     id: str
     name: str
     is_followed: bool = False
-    """Only with ``closest``, like the members below."""
+    """The owner follows them. Like the members below, it is set only with ``closest``."""
     is_similar: bool = False
     """They had the name before, have it as one word of theirs, or have a look-alike."""
     is_contact: bool = False
@@ -306,7 +323,10 @@ class UsedName(msgspec.Struct, frozen=True):
 
     name: str
     source: str
-    """Who gave it; ``private`` for the owner's private name."""
+    """The rule by which it ranks: ``private`` or ``mine`` (the owner gave it, in private or in
+    public), ``circle`` (several people whom the owner follows), ``owner`` (the subject chose it) or
+    ``others``.
+    """
     count: int
     by: list[FeedId]
     """Up to 12 of its ``count`` users, nearest first."""
@@ -345,7 +365,7 @@ class ListedPerson(msgspec.Struct, frozen=True, rename="camel", omit_defaults=Tr
     """The person for whom they can be mistaken."""
     is_blocked_privately: bool = False
     message_bytes: int | None = None
-    """Only in the list ``kept``, like ``fileBytes``."""
+    """The space that their messages take. Only in the list ``kept``, like ``fileBytes``."""
     file_bytes: int | None = None
 
 
@@ -372,6 +392,7 @@ class ListPeople(Request[PeoplePage]):
     limit: int = 50
     """At most 200."""
     before: int | None = None
+    """The ``before`` of the previous page."""
 
 
 class Reason(msgspec.Struct, frozen=True):
@@ -409,7 +430,7 @@ class HomeThread(msgspec.Struct, frozen=True):
     reason: Reason
     replies: int
     hidden: Cause | None
-    """Why it is normally hidden."""
+    """Why it is normally hidden; null if it is not."""
 
 
 class HomePage(msgspec.Struct, frozen=True, rename="camel"):
@@ -431,6 +452,7 @@ class Home(Request[HomePage]):
     limit: int | None = None
     """12 by default; at most 100 are returned."""
     before: int | None = None
+    """The ``olderBefore`` of the previous page."""
     since: float | None = None
     """Only threads with a post from this time on, in milliseconds since 1970."""
 
@@ -449,6 +471,7 @@ class Channels(msgspec.Struct, frozen=True, rename="camel"):
     subscribed: list[Channel]
     others: list[Channel]
     older_before: int | None
+    """The ``before`` of the next page; null after the last."""
 
 
 class ListChannels(Request[Channels]):
@@ -535,6 +558,7 @@ class Version(msgspec.Struct, frozen=True, rename="camel"):
     key: MsgId
     """The post itself, or the edit that set this text."""
     received_no: int
+    """The position of the message ``key`` in this peer's log."""
     timestamp: float
     text: str
 
@@ -557,11 +581,14 @@ class Excerpt(msgspec.Struct, frozen=True):
     def pieces(self) -> list[tuple[str, bool]]:
         """Return the text in pieces, each with whether it is a match."""
         pieces = []
-        end = 0
-        for first, last in self.marks:
-            pieces += [(self.text[end:first], False), (self.text[first:last], True)]
-            end = last
-        return [piece for piece in (*pieces, (self.text[end:], False)) if piece[0]]
+        previous_end = 0
+        for match_start, match_end in self.marks:
+            pieces += [
+                (self.text[previous_end:match_start], False),
+                (self.text[match_start:match_end], True),
+            ]
+            previous_end = match_end
+        return [piece for piece in (*pieces, (self.text[previous_end:], False)) if piece[0]]
 
 
 class SearchHit(msgspec.Struct, frozen=True, rename="camel"):
@@ -570,7 +597,7 @@ class SearchHit(msgspec.Struct, frozen=True, rename="camel"):
     message: dict[str, Json]
     excerpt: Excerpt
     care: str
-    """Its content warning, or an empty text."""
+    """The message's content warning, or an empty text."""
     thread: MsgId
     thread_title: str
 
@@ -604,6 +631,7 @@ class Search(Request[SearchPage]):
     limit: int = 20
     """At most 200."""
     after: str = ""
+    """The ``after`` of the previous page."""
 
 
 class UndoSetting(msgspec.Struct, frozen=True):

@@ -1,4 +1,8 @@
-"""The definition of the social app."""
+"""The definition of the social app: what it adds to the peer and to the web app.
+
+``later("module:name")`` stands for an object that is imported when it is first used, so that
+loading the app does not load all its pages and methods.
+"""
 
 from collections import ChainMap
 from collections.abc import Mapping
@@ -15,16 +19,17 @@ from lichen.sdk import App, Kind, NavItem, later
 from lichen.text.excerpts import first_line
 from lichen.words import N_
 
-_REVISION = "social/revising/kind.html"
+_REVISION_TEMPLATE = "social/revising/kind.html"
 
 
 def _title(content: Mapping[str, JsonValue]) -> str:
-    """Return the first words of a content, or of its content warning if it has one."""
+    """Return a one-line title for a message. A content warning is used instead of the text."""
     texts = map(content.get, ("contentWarning", "text", "name", "description"))
     return next((first_line(text) for text in texts if isinstance(text, str) and text), "")
 
 
 def _book_title(content: Mapping[str, JsonValue]) -> str:
+    """Return the title of a book, which has it in ``title`` and not in ``text``."""
     return _title({**content, "text": content.get("title")})
 
 
@@ -33,6 +38,7 @@ APP = App(
     package="lichen.apps.social",
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView(), MovesView()),
     private_views=(PrivateSearchView(),),
+    # These pages may show private text, so browsers must not cache them.
     private_pages=("/search", "/message/{message}", "/message/{message}/menu"),
     newest_posts=later("lichen.apps.social.queries.timeline:newest_posts"),
     circle_part=later("lichen.apps.social.pages.circles:show_part"),
@@ -49,12 +55,14 @@ APP = App(
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
     notices=later("lichen.apps.social.pages.tips:tip_notices"),
+    # The entries of the navigation. The number is an entry's rank among those of all apps.
     places=(
         NavItem("/", N_("Home"), "home", 10),
         NavItem("/people", N_("People"), "people", 20),
         NavItem("/write", N_("Write"), "write", 30),
         NavItem("/channels", N_("Channels"), "channel", 91, within="/"),
     ),
+    # How each type of message is shown: its label, a function for its title, and its template.
     kinds=(
         Kind("post", N_("Post"), _title),
         Kind("about", N_("Name and picture"), _title, "social/kind.html"),
@@ -66,10 +74,17 @@ APP = App(
         Kind("radio", N_("Radio"), _title, "social/kind.html"),
         Kind(MOVE, N_("New identity"), _title, "social/kind.html"),
         Kind(ANSWER, N_("New identity"), _title, "social/kind.html"),
+        # These two types come from other Scuttlebutt programs; see ``feed/foreign.py``.
         Kind(SHORT_POST, N_("Post"), _title, "social/foreign.html", on_home=True),
         Kind(BOOK, N_("Book"), _book_title, "social/foreign.html", on_home=True),
-        *(Kind(each, N_("Edit of a post"), lambda _: "", _REVISION) for each in EDITS),
-        *(Kind(each, N_("Deletion"), lambda _: "", _REVISION) for each in DELETIONS),
+        *(
+            Kind(type_name, N_("Edit of a post"), lambda _: "", _REVISION_TEMPLATE)
+            for type_name in EDITS
+        ),
+        *(
+            Kind(type_name, N_("Deletion"), lambda _: "", _REVISION_TEMPLATE)
+            for type_name in DELETIONS
+        ),
     ),
 )
 SOCIAL_APP = APP

@@ -1,8 +1,12 @@
-"""Parsing and encoding of posts.
+"""Parsing and encoding of posts, without any I/O.
 
-The formats are those of ssb-typescript and of the JavaScript clients. Parsing is tolerant: a member
-of the wrong type counts as absent, and unknown members are ignored. A parser returns None for a
-content of another type. A link is an id, or an object whose ``link`` is one.
+A *content* is the JSON object that an author puts into a message. The formats are those of
+ssb-typescript and of the JavaScript clients. Anybody can write any content, so parsing is tolerant:
+a member of the wrong type counts as absent, and unknown members are ignored. A parser returns None
+for a content of another type. A link is an id, or an object whose ``link`` is one.
+
+The imports that are marked as released must stay, even if they are unused here: released versions
+offered these names in this module, and other people's code may import them from it.
 """
 
 from collections.abc import Mapping
@@ -42,32 +46,33 @@ from lichen.text.references import Target, channels_meant
 
 
 class Post(msgspec.Struct, frozen=True):
-    """A post. ``root``, ``branch`` and ``fork`` place it in a thread.
-
-    ``reply`` lists the messages that it answers, each with its author.
-    """
+    """The members of a post's content."""
 
     text: str
     root: MsgId | None = None
+    """The first message of the thread; None if the post starts one."""
     branch: tuple[MsgId, ...] = ()
+    """The messages of the thread that the post comes after."""
     fork: MsgId | None = None
+    """In a side thread, whose ``root`` is itself a reply: the root of the main thread."""
     channel: str | None = None
     mentions: tuple[Mention, ...] = ()
     reply: tuple[tuple[MsgId, FeedId], ...] = ()
+    """The messages that the post answers, each with its author."""
 
 
 def parse_post(content: JsonValue) -> Post | None:
-    """Parse a post."""
+    """Return the post in a content; None if the content is not of the type ``post``."""
     if not isinstance(content, dict) or content.get("type") != "post":
         return None
     text = content.get("text")
-    place = parse_place(content)
+    position = parse_place(content)
     channel = content.get("channel")
     return Post(
         text=text if isinstance(text, str) else "",
-        root=place.root,
-        branch=place.branch,
-        fork=place.fork,
+        root=position.root,
+        branch=position.branch,
+        fork=position.fork,
         channel=normalize_channel(channel) if isinstance(channel, str) else None,
         mentions=parse_mentions(content.get("mentions")),
         reply=_parse_reply(content.get("reply")),
@@ -106,6 +111,7 @@ def mentions_in(text: str) -> tuple[Mention, ...]:
     for link in links_in(text):
         if link.target.kind == "channel":
             mentions.setdefault(link.target, Mention(link.href))
+        # A "foreign" link leads out of Scuttlebutt, as to a web page, and mentions nothing.
         elif link.target.kind != "foreign":
             mention = Mention(link.target.to, link.label.removeprefix("@"))
             mentions.setdefault(link.target, mention)
@@ -114,7 +120,7 @@ def mentions_in(text: str) -> tuple[Mention, ...]:
 
 def channels_of(post: Post) -> tuple[str, ...]:
     """Return the channels a post is in, each once: its own, and those it mentions."""
-    tags = (each.link for each in post.mentions if each.link.startswith("#"))
+    tags = (mention.link for mention in post.mentions if mention.link.startswith("#"))
     return tuple(channels_meant(post.channel, tags))
 
 

@@ -1,7 +1,11 @@
 """Undo for posts: the peer holds a post for a while before it signs it.
 
+A signed message cannot be taken back, so a post from the web app first becomes a ``Hold``: a timer
+with a function that signs. ``pages/undo.py`` creates holds, and has the buttons "Undo" (``stop``)
+and "Publish now" (``hurry``). Commands and programs publish at once.
+
 Holds exist only in memory. Their texts remain drafts until they are signed, so a restart or a
-failure leaves a draft and publishes nothing.
+failure leaves a draft and publishes nothing. A hold that has finished is *settled*.
 """
 
 import asyncio
@@ -16,11 +20,13 @@ from lichen.sdk import ApiError, Peer, Stored, StoreError, log
 from lichen.words import N_
 
 WAIT_NOTE = "undo_s"
+"""The name of the note, a value stored on this machine, with the owner's time to undo."""
 WAIT_S = 10
+"""The time to undo if the owner has chosen none."""
 WAIT_S_MAX = 300
 """Long enough to reread the longest post."""
 PENDING_MAX = 20
-"""The most pending posts: their drafts must not evict other drafts."""
+"""The most pending posts. The store evicts the oldest drafts, and each post takes some."""
 SETTLED_MAX = 100
 """The number of finished holds retained for pages that still show them."""
 
@@ -28,8 +34,9 @@ SETTLED_MAX = 100
 class Hold:
     """A held post. It is pending until it is ``stored``, has an ``error``, or is stopped.
 
-    Forms with the same post have the same ``fingerprint``. ``due_s`` is wall-clock time, for
-    display. ``text`` is what will be signed; the draft has the text as typed.
+    Forms with the same post have the same ``fingerprint``, by which a second submission finds this
+    hold. ``due_s`` is wall-clock time, for display. ``text`` is what will be signed, with its
+    mentions linked; the draft has the text as typed.
     """
 
     def __init__(
@@ -42,13 +49,15 @@ class Hold:
         self.stored: Stored | None = None
         self.error: ApiError | None = None
         self._sign = sign
-        self._context = copy_context()  # it has the consent, which "Publish now" does not repeat
+        # Context variables say whether the form's sender agreed to publish (``node/consent.py``).
+        # "Publish now" is another request and does not repeat that, so signing gets this context.
+        self._context = copy_context()
         self._signing: asyncio.Task[None] | None = None
         self._timer = asyncio.get_running_loop().call_later(wait_s, self._begin)
 
     @property
     def left_s(self) -> float:
-        """Return the remaining time."""
+        """Return the seconds until signing begins."""
         return max(0.0, self._timer.when() - asyncio.get_running_loop().time())
 
     async def hurry(self) -> None:
@@ -60,14 +69,17 @@ class Hold:
         """Cancel signing; if it has already started, wait for the result."""
         self._timer.cancel()
         if self._signing is not None:
+            # If the caller is cancelled, signing must still run to its end.
             await asyncio.shield(self._signing)
         self.is_pending = False
 
     def _begin(self) -> None:
+        """Start signing, unless that has begun already or the hold was stopped."""
         if self.is_pending and self._signing is None:
             self._signing = asyncio.create_task(self._settle(), context=self._context)
 
     async def _settle(self) -> None:
+        """Sign the post. A failure is kept in ``error``, since no request may be waiting for it."""
         try:
             self.stored = await self._sign()
         except (ApiError, StoreError) as error:
@@ -84,25 +96,31 @@ _HOLDS: WeakKeyDictionary[Peer, dict[str, Hold]] = WeakKeyDictionary()
 
 
 def holds_of(peer: Peer) -> dict[str, Hold]:
-    """Return the holds, keyed by the tokens of their drafts. A JSON twin's peer has none."""
+    """Return a peer's holds, oldest first, by the tokens of their drafts. Callers add to it.
+
+    A script that asks for a page as JSON gets a ``Peer`` object of its own, and so sees no holds.
+    """
     return _HOLDS.setdefault(peer, {})
 
 
 def reserve_hold(peer: Peer) -> None:
-    """Drop old holds before another is added. Raises ApiError if too many are pending."""
+    """Make room for another hold: forget the oldest settled ones beyond ``SETTLED_MAX``.
+
+    Raises ApiError if too many are pending.
+    """
     holds = holds_of(peer)
-    settled = [word for word, hold in holds.items() if not hold.is_pending]
+    settled = [token for token, hold in holds.items() if not hold.is_pending]
     if len(holds) - len(settled) >= PENDING_MAX:
         raise ApiError(
             "limit", N_("Too many posts are waiting."), N_("Try again when they are published.")
         )
-    for word in settled[:-SETTLED_MAX]:
-        del holds[word]
+    for token in settled[:-SETTLED_MAX]:
+        del holds[token]
 
 
 @asynccontextmanager
 async def hold_posts(peer: Peer) -> AsyncIterator[None]:
-    """Stop all holds before the peer closes."""
+    """Stop all holds when the peer closes. This is the app's ``work``, active while it serves."""
     try:
         yield
     finally:
@@ -111,12 +129,12 @@ async def hold_posts(peer: Peer) -> AsyncIterator[None]:
 
 def wait_of(peer: Peer) -> int:
     """Return for how many seconds a post from the web app is held; 0 turns holding off."""
-    chosen = peer.note(WAIT_NOTE)
-    return chosen if isinstance(chosen, int) else WAIT_S
+    seconds = peer.note(WAIT_NOTE)
+    return seconds if isinstance(seconds, int) else WAIT_S
 
 
 def set_wait(peer: Peer, seconds: int | None) -> None:
-    """Set the holding time. Raises ApiError."""
+    """Store for how many seconds posts are held. Raises ApiError for None or a bad number."""
     if seconds is None or not 0 <= seconds <= WAIT_S_MAX:
         raise ApiError(
             "usage", N_("Seconds must be a whole number from 0 to {most}.", most=WAIT_S_MAX)

@@ -1,4 +1,9 @@
-"""The method ``social.people``."""
+"""The method ``social.people``: a page of follows, followers, blocks or another such list.
+
+This module checks the request and converts the result. ``queries/people.py`` reads the lists. A
+list is the owner's, or with ``of`` that of another person. ``mutual`` (the friends of both) and
+``introducers`` (the person's followers whom the owner follows) exist only for another person.
+"""
 
 import asyncio
 
@@ -19,21 +24,22 @@ async def _list_people(peer: Peer, request: ListPeople) -> PeoplePage:
     if kind is None:
         raise ApiError("usage", N_("kind must be one of: {names}.", names=", ".join(PEOPLE_KINDS)))
     check_limit(limit, PEOPLE_PAGE_MAX)
+    # ``EVERYTHING`` is a number beyond any position in the log.
     if before is not None and not 0 <= before < EVERYTHING:
         raise ApiError(
             "usage",
             N_("This is not a valid position in a list."),
             N_("Use “before” from the previous response, or omit it."),
         )
-    of = _whose(kind, request.of)
+    of = _check_whose_list(kind, request.of)
     await peer.folded("contacts", NamesView.name)
     page = await asyncio.to_thread(
         people, peer, peer.id, kind, of=of, name=request.name, before=before, limit=limit
     )
-    return PeoplePage([*map(_listed, page.people)], page.older_before)
+    return PeoplePage([*map(_as_listed_person, page.people)], page.older_before)
 
 
-def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
+def _check_whose_list(kind: PeopleKind, of: str | None) -> FeedId | None:
     """Return the feed whose list is requested; None for the owner. Raises ApiError."""
     if of is None:
         if kind in {"mutual", "introducers"}:
@@ -46,17 +52,17 @@ def _whose(kind: PeopleKind, of: str | None) -> FeedId | None:
     return FeedId(of)
 
 
-def _listed(person: Person) -> ListedPerson:
+def _as_listed_person(person: Person) -> ListedPerson:
     return ListedPerson(
-        person.feed,
-        person.face.name,
-        person.relation.mine,
-        person.relation.theirs,
-        list(person.introduced_by),
-        person.face.looks_like,
-        person.is_blocked_privately,
-        person.storage.message_bytes if person.storage else None,
-        person.storage.file_bytes if person.storage else None,
+        id=person.feed,
+        name=person.face.name,
+        mine=person.relation.mine,
+        theirs=person.relation.theirs,
+        introduced_by=list(person.introduced_by),
+        looks_like=person.face.looks_like,
+        is_blocked_privately=person.is_blocked_privately,
+        message_bytes=person.storage.message_bytes if person.storage else None,
+        file_bytes=person.storage.file_bytes if person.storage else None,
     )
 
 

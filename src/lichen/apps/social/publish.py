@@ -1,6 +1,11 @@
-"""Helpers that the methods of this app share, above all publishing a content.
+"""The checks and the publishing step that the methods of this app share.
 
-A content is checked before it is signed, so a dry run refuses whatever publishing would.
+A *content* is the JSON object in a message. ``publish`` signs it into the owner's feed unencrypted,
+and that cannot be taken back. So a content is checked before it is signed, and a dry run goes
+through the same checks. A request with ``recps`` (recipients) expects encryption, and is refused.
+
+A *view* is a set of tables that is built from the log of messages; to *fold* is to bring it up to
+date.
 """
 
 from collections.abc import Callable, Mapping
@@ -21,29 +26,32 @@ from lichen.words import N_, Phrase
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)
 
 
-def check_id(given: str | None, is_valid: Callable[[str], bool], kind: str) -> str:
+def check_id(text: str | None, is_valid: Callable[[str], bool], kind: str) -> str:
     """Return an id if it is valid. Raises ApiError, naming the expected ``kind``."""
-    if given is None or not is_valid(given):
-        raise ApiError("usage", N_("{id} is not the id of a {kind}.", id=repr(given), kind=kind))
-    return given
+    if text is None or not is_valid(text):
+        raise ApiError("usage", N_("{id} is not the id of a {kind}.", id=repr(text), kind=kind))
+    return text
 
 
 async def folded(peer: Peer, *others: str) -> None:
-    """Wait until this app's views, and ``others``, have caught up with the log."""
+    """Wait briefly until the basic index, ``VIEWS`` and ``others`` have the newest messages."""
     await peer.folded("index", *VIEWS, *others)
 
 
 def is_private_message(peer: Peer, subject: object) -> bool:
-    """Return whether an id is that of an encrypted message.
+    """Return whether an id is that of a stored, encrypted message, whose content is a string.
 
-    It decrypts nothing, so it also holds for a caller who may not read the message.
+    It decrypts nothing, so it also works for a caller who may not read the message.
     """
     stored = peer.log.get(subject) if is_msg_id(subject) else None
     return stored is not None and isinstance(decode_row(stored).content, str)
 
 
 def _check_about(peer: Peer, content: dict[str, JsonValue]) -> None:
-    """Refuse to describe a private message in public. What was published can be taken back."""
+    """Refuse an ``about`` that would name or describe a private message in public.
+
+    One with only empty fields passes, so that what was published earlier can be withdrawn.
+    """
     about = parse_about(content)
     if about and is_private_message(peer, about.subject) and any(dict(about.fields).values()):
         raise ApiError(
@@ -54,9 +62,9 @@ def _check_about(peer: Peer, content: dict[str, JsonValue]) -> None:
 
 
 def is_encrypted(peer: Peer, key: MsgId, request: PublishRequest) -> bool:
-    """Return whether a request is about a private message, so that nothing public may follow.
+    """Return whether a request is about a private message, to which no public answer may go.
 
-    Raises ApiError if it then has ``recps``, because the readers are those of the message.
+    Raises ApiError if such a request has ``recps``, because the readers are those of the message.
     """
     if not is_private_message(peer, key):
         return False
@@ -75,13 +83,19 @@ async def publish(
 ) -> Published:
     """Publish a content, unless it is already in effect or the request is a dry run.
 
-    ``copy`` says the same to another program. If it fits, it goes first, in the same transaction.
+    The caller decides ``is_already``, such as for a follow of somebody who is followed. If nothing
+    is signed, the result has the ``content`` instead of a ``message``. Raises ApiError.
+
+    ``copy`` says the same in the format of another program, as for an edit. It is left out if it
+    does not fit in a message. Otherwise it goes first, in the same transaction, so that ``content``
+    is the feed's last message.
     """
     check_content(content, request.recps)
     if is_already:
         return Published(already=True, content=content)
     _check_about(peer, content)
     check_size(peer, content)
+    # Refuse a content that would reveal the key of a private file.
     peer.key_guard.check([content])
     if request.dry_run:
         return Published(content=content)
@@ -91,7 +105,7 @@ async def publish(
 
 
 def check_content(content: Mapping[str, JsonValue], recps: JsonValue) -> None:
-    """Refuse an unpublishable content, or ``recps``, with the same errors as ``publish``."""
+    """Refuse an unpublishable content, or ``recps``, in the words of ``Peer.publish``."""
     try:
         check_publishable({**content, "recps": recps})
     except ContentError as error:

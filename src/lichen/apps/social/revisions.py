@@ -1,4 +1,15 @@
-"""The methods ``social.edit``, ``social.delete`` and ``social.history``."""
+"""The methods ``social.edit``, ``social.delete`` and ``social.history``.
+
+A signed message cannot change. So an edit or deletion, together called a *revision*, is a new
+message by the same author that names the original. Readers apply it: an ``Entry`` is a message with
+its latest revision applied, and ``entry.change`` says whether it was edited or deleted.
+
+Poncho Wonky, another Scuttlebutt program, reads edits only in its own format, ``post-edit``. So a
+public edit is published twice: that *copy*, and then Lichen's ``edit``. The history shows the two
+as one version. Revisions of private messages are passed on to the SDK, which encrypts them.
+
+A ``received_no`` is a message's position in this peer's log, and is the cursor of the history.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -27,7 +38,10 @@ PAGE_VERSIONS = 10
 
 
 def check_revisable(peer: Peer, entry: Entry, kind: str) -> None:
-    """Raise ApiError unless the owner may publish this ``kind`` of revision for a message."""
+    """Raise ApiError unless the owner may publish this revision of a message in public.
+
+    ``kind`` is ``EDIT`` or ``DELETION``.
+    """
     if entry.author != peer.id:
         raise ApiError("refused", N_("Only the author can edit or delete a message."))
     if entry.is_private:
@@ -47,6 +61,7 @@ async def edit(peer: Peer, request: Edit) -> Published:
     """Replace the text of one of the owner's posts. Raises ApiError."""
     if not request.text.strip():
         raise ApiError("usage", N_("A post needs text."))
+    # The lock keeps another revision from being published between the checks and this one.
     async with peer.lock("social.revision"):
         entry = await find_entry(peer, request.id)
         if is_encrypted(peer, entry.key, request):
@@ -65,9 +80,11 @@ async def edit(peer: Peer, request: Edit) -> Published:
         is_already = linked.text == entry.text
         result = await publish(peer, content, request, is_already=is_already, copy=copy)
     if result.message:
+        # Push the files that the new text links to other peers.
         linked.share(peer)
     if result.message or result.already:
         return result
+    # This was a dry run, whose result also says whom the text would mention.
     return await with_names(peer, result, linked.resolved)
 
 
@@ -83,19 +100,28 @@ async def delete(peer: Peer, request: Delete) -> Published:
 
 
 def versions_of(peer: Peer, entry: Entry, before: int | None = None) -> list[Version]:
-    """Return a page of a post's versions, newest first; the last page ends with the original."""
+    """Return a page of a post's versions, newest first; the last page ends with the original.
+
+    ``before`` is the ``received_no`` of the previous page's last version. A deleted post, and a
+    message of another type, has no versions.
+    """
     if entry.type != "post" or entry.change == "deleted":
         return []
-    edits = (each for each in _edits(peer, entry, before or EVERYTHING) if not _is_copy(peer, each))
-    return [
-        Version(each.key, each.received_no, each.shown_ms, text if isinstance(text, str) else "")
-        for each in islice(chain(edits, [read_entry(entry.stored.signed)]), PAGE_VERSIONS)
-        for text in [each.content.get("text")]
-    ]
+    revisions = _edits(peer, entry, before or EVERYTHING)
+    edits = (revision for revision in revisions if not _is_copy(peer, revision))
+    original = read_entry(entry.stored.signed)  # as it was signed, without its edits
+    return [_as_version(message) for message in islice(chain(edits, [original]), PAGE_VERSIONS)]
+
+
+def _as_version(message: Entry) -> Version:
+    text = message.content.get("text")
+    return Version(
+        message.key, message.received_no, message.shown_ms, text if isinstance(text, str) else ""
+    )
 
 
 def _edits(peer: Peer, post: Entry, before: int) -> Iterator[Entry]:
-    """Yield the edits of a post, newest first."""
+    """Yield the edits of a post that were received before a position, newest first."""
     sql = (
         "SELECT received_no FROM revisions WHERE original = ? AND is_deletion = 0"
         " AND received_no < ? ORDER BY received_no DESC LIMIT ?"
@@ -108,12 +134,18 @@ def _edits(peer: Peer, post: Entry, before: int) -> Iterator[Entry]:
 def _is_copy(peer: Peer, entry: Entry) -> bool:
     """Return whether a message repeats the edit next to it in its feed."""
     beside = (peer.log.at(entry.author, entry.sequence + step) for step in (1, -1))
-    return any(is_copy_of(entry.content, read_entry(each).content) for each in beside if each)
+    return any(
+        is_copy_of(entry.content, read_entry(neighbour).content)
+        for neighbour in beside
+        if neighbour
+    )
 
 
 async def history(peer: Peer, request: History) -> AsyncIterator[Version]:
     """Stream the versions of a post, newest first."""
-    entry, before = await find_entry(peer, request.id), None
+    entry = await find_entry(peer, request.id)
+    before = None
+    # The original is the last version, so the cursor ends at its number.
     while before != entry.received_no:
         versions = await asyncio.to_thread(versions_of, peer, entry, before)
         if not versions:

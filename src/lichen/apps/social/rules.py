@@ -1,8 +1,12 @@
 """Pure rules for the order and heads of a thread.
 
-Order and heads are those of ssb-sort: a message comes after every message of the thread that it
-links to, directly or indirectly. Ties are broken by time of receipt, then by claimed time, then by
-descending key.
+Order and heads are those of ssb-sort, the JavaScript clients' library. The *causes* of a message
+are the messages of the thread that it links to. It comes after all of them, directly or indirectly,
+whatever the authors' clocks say. Ties are broken by time of receipt, then by claimed time, then by
+descending key. The *heads* are what a new reply links to, so that it comes after everything.
+
+The imports that are marked as released are unused here. They stay because released versions offered
+these names in this module.
 """
 
 import heapq
@@ -17,13 +21,16 @@ from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression,
 
 
 def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
-    """Return the messages in reading order: causes first, then by time."""
+    """Return the messages in reading order, each once: causes first, then by time."""
     by_key = {message.key: message for message in messages}
+    # The second sort is stable, so the first one breaks its ties.
     ranked = sorted(by_key.values(), key=lambda message: message.key, reverse=True)
     ranked.sort(key=lambda message: (message.received_ms, message.timestamp))
     if _has_causes_first(ranked, by_key):
         return ranked  # true for nearly all threads
-    rank = {message.key: place for place, message in enumerate(ranked)}
+    # A topological sort: of the messages whose causes are all placed, the best ranked goes next.
+    # Links to messages that are not in the input are ignored.
+    rank = {message.key: index for index, message in enumerate(ranked)}
     waiting_for = {
         message.key: {link for link in message.links if link in rank and link != message.key}
         for message in ranked
@@ -48,6 +55,7 @@ def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
 
 
 def _has_causes_first(ranked: Sequence[ThreadMessage], keys: Container[MsgId]) -> bool:
+    """Return whether no message links to a later one; ``keys`` are those of all of them."""
     placed: set[MsgId] = set()
     for message in ranked:
         placed.add(message.key)

@@ -1,4 +1,15 @@
-"""Methods for threads, votes and contacts, and the table of the most used ``social.`` methods."""
+"""Methods for threads, votes and contacts, and the table of the most used ``social.`` methods.
+
+Each function answers the request class in its annotation; ``api.py`` describes them for users.
+Pages call the public functions directly, and then take the request's ``LOCK`` themselves.
+
+A *vote* is a like: the value 1 with an optional emoji or word, its *expression*, or 0 to withdraw
+it. A *contact* message follows or blocks a feed, in public or encrypted to the owner alone. The
+owner's *network* says whom they follow and what they hide.
+
+A request for what is in effect already signs nothing (``is_already``). ``folded`` waits briefly
+until the views have the newest messages, so that this is judged by the present state.
+"""
 
 import asyncio
 import math
@@ -43,6 +54,10 @@ TIMELINE_MAX = 1000
 
 
 async def _thread(peer: Peer, request: api.Thread) -> AsyncIterator[dict[str, Json] | Encoded]:
+    """Stream a thread in reading order, with placeholders for missing and hidden messages.
+
+    The messages of blocked authors get no placeholder.
+    """
     key = check_message_id(request.id)
     await folded(peer)
     root = threads.thread_root(peer, key)
@@ -50,32 +65,38 @@ async def _thread(peer: Peer, request: api.Thread) -> AsyncIterator[dict[str, Js
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
     network = network_of(peer, peer.id)
-    seen = faces(peer, peer.id, {each.author for each in entries}, network=network)
+    author_faces = faces(peer, peer.id, {entry.author for entry in entries}, network=network)
     for item in threads.with_gaps(peer, root, entries):
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
-        elif not (why := network.cause_of(item.author, item.content)) or request.hidden:
+        elif not (cause := network.cause_of(item.author, item.content)) or request.hidden:
             title = item.key == root and later_title(peer, item)
-            added = {"looksLike": seen[item.author].looks_like, "title": title}
+            added = {"looksLike": author_faces[item.author].looks_like, "title": title}
             yield _with_members(encode_for_program(peer.log, item.stored), added)
         elif item.author not in network.blocks:
-            yield {"key": item.key, "hidden": to_json(why)}
+            yield {"key": item.key, "hidden": to_json(cause)}
 
 
 def _with_members(data: bytes, members: Mapping[str, JsonValue]) -> Encoded:
-    """Return an encoded object with the non-empty ``members`` added."""
+    """Return an encoded JSON object with the non-empty ``members`` added.
+
+    They are inserted before the closing brace, so that the message need not be parsed again.
+    """
     added = (f',"{key}":{encode_compact(value)}' for key, value in members.items() if value)
     return Encoded(data[:-1] + "".join(added).encode() + b"}")
 
 
 async def _timeline(peer: Peer, request: api.ReadTimeline) -> AsyncIterator[Encoded]:
+    """Stream the posts that start a thread, the last received first, without hidden authors."""
     check_limit(request.limit, TIMELINE_MAX, least=0)
     await folded(peer)
     last_no = peer.log.last_no
     if request.lt is not None:
+        # ``last_no_at`` includes the given time, but ``lt`` excludes it; hence the next lower
+        # float.
         last_no = peer.log.last_no_at(math.nextafter(request.lt, -math.inf))
     hidden = network_of(peer, peer.id).hidden
-    roots = (each for each in threads.newest_roots(peer, last_no) if each.author not in hidden)
+    roots = (root for root in threads.newest_roots(peer, last_no) if root.author not in hidden)
     for stored in islice(roots, request.limit):
         yield Encoded(encode_for_program(peer.log, stored))
 
@@ -88,27 +109,30 @@ async def vote(peer: Peer, request: api.React) -> Published:
     if value not in {0, 1}:
         raise ApiError("usage", N_("The value of a vote must be 1, or 0 to withdraw it."))
     check_expression(expression)
-    wanted = (1, expression) if value else (0, "")
+    new_vote = (1, expression) if value else (0, "")
     await folded(peer)
-    current = own_vote(peer, peer.id, key)
-    # A like that was published before the message arrived can still be withdrawn.
-    if is_encrypted(peer, key, request) and (value or current is None or current[0] == 0):
+    current = own_vote(peer, peer.id, key)  # the latest public one: (value, expression), or None
+    has_public_like = current is not None and current[0] != 0
+    # The reaction to a private message is encrypted. But a public like, published before the
+    # message arrived and proved to be private, can only be withdrawn in public.
+    if is_encrypted(peer, key, request) and (value or not has_public_like):
         if value and not request.allow_private:
             raise ApiError(
                 "usage",
                 N_("The message {id} is private, and this reaction would be public.", id=key),
                 N_("To encrypt it to the readers of the message, add: allowPrivate"),
             )
-        wish = expression if value else None
-        return await react_privately(peer, key, wish, dry_run=request.dry_run)
-    content = social.encode_vote(social.Vote(key, *wanted))
+        reaction = expression if value else None
+        return await react_privately(peer, key, reaction, dry_run=request.dry_run)
+    content = social.encode_vote(social.Vote(key, *new_vote))
+    # ``qualified`` makes the different spellings of one emoji equal.
     is_same = (
         current is not None
         and current[0] == value
-        and qualified(current[1]) == qualified(wanted[1])
+        and qualified(current[1]) == qualified(new_vote[1])
     )
     # Without a vote, or after a withdrawal, there is nothing to withdraw.
-    is_already = is_same or (value == 0 and (current is None or current[0] == 0))
+    is_already = is_same or (value == 0 and not has_public_like)
     return await publish(peer, content, request, is_already=is_already)
 
 
@@ -120,33 +144,42 @@ async def follow(peer: Peer, request: api.Follow) -> Published:
 
 
 async def unfollow(peer: Peer, request: api.Unfollow) -> Published:
-    """Stop following a feed or, if it is not followed, blocking it."""
+    """Stop following a feed or, if it is not followed, stop blocking it.
+
+    A private block can lie over a follow. Ending that follow would end the block too, so the block
+    is published again after it. The result's ``block`` says what became of a block.
+    """
     feed = _other_feed(peer, request, N_("You cannot unfollow yourself."))
-    end, contents = abouts.encode_unfollow(feed), await unfollow_contents(peer, feed)
+    public_unfollow = abouts.encode_unfollow(feed)
+    contents = await unfollow_contents(peer, feed)
     if not contents:
-        return await publish(peer, end, request, is_already=True)
+        return await publish(peer, public_unfollow, request, is_already=True)
+    # A request with ``recps`` expects encryption, so it is refused if the unfollow is public.
     if "recps" not in contents[0]:
-        check_content(end, request.recps)
+        check_content(public_unfollow, request.recps)
     if request.dry_run:
         return Published(content=contents[0])
     was_blocked = peer.relation(feed) == BLOCKS
-    stored, *renewed = await peer.publish(contents)
-    outcome = "kept" if renewed else "ended"
+    stored, *renewed_block = await peer.publish(contents)
+    outcome = "kept" if renewed_block else "ended"
     return Published(message_json(peer, stored), block=outcome if was_blocked else None)
 
 
 async def block(peer: Peer, request: api.Block) -> Published:
     """Block a feed in public."""
     feed = _other_feed(peer, request, N_("You cannot block yourself."))
+    # ``block_contents`` is empty if a public block is in force; a private one does not count.
     is_already = not await block_contents(peer, feed, "", is_private=False)
     return await publish(peer, abouts.encode_block(feed), request, is_already=is_already)
 
 
 async def shared_circles(peer: Peer, request: api.ListSharedCircles) -> list[str]:
-    """Return the ids of the owner's circles that somebody is a member of."""
+    """Return the ids of the owner's circles that somebody else is a member of."""
     await peer.circles.folded()
     joined = await asyncio.to_thread(peer.circles.joined)
-    return [each.id for each in joined if request.id in each.members and request.id != peer.id]
+    return [
+        circle.id for circle in joined if request.id in circle.members and request.id != peer.id
+    ]
 
 
 async def _has_public_network(peer: Peer, request: api.HasPublicNetwork) -> bool:
@@ -154,12 +187,14 @@ async def _has_public_network(peer: Peer, request: api.HasPublicNetwork) -> bool
 
 
 async def _undo_time(peer: Peer, request: api.UndoTime) -> api.UndoSetting:
+    """Return for how long the web app holds a post before signing it; set that first if asked."""
     if request.seconds is not None:
         holds.set_wait(peer, request.seconds)
     return api.UndoSetting(holds.wait_of(peer))
 
 
 def _other_feed(peer: Peer, request: api.ContactRequest, refusal: Phrase) -> FeedId:
+    """Return a request's feed id. Raises ApiError, with ``refusal`` if it is the owner's own."""
     feed = check_id(request.id, is_feed_id, N_("feed"))
     if feed == peer.id:
         raise ApiError("usage", refusal, N_("Give the id of somebody else."))

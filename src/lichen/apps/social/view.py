@@ -1,14 +1,20 @@
-"""Three views folded from the log: threads, channels and votes.
+"""Three views of the public messages: threads, channels and votes.
 
-``ThreadsView``   one row for each thread a message is in: its own if it starts one, else those it
-                  names as root and fork; also messages of other types that may start one
-``ChannelsView``  the posts that name or tag each channel, and its subscribers
-``VotesView``     the latest vote of each author on each target
+A *view* is a set of SQLite tables that is derived from the log. Its *fold* writes messages into
+them, and ``queries/`` reads them. A ``received_no`` is a message's position in the log. Threads,
+vote targets and authors are stored as *marks*, short forms of their ids (``feed/marks.py``).
 
-Threads, vote targets and authors are stored as marks (``feed/marks.py``).
+    ThreadsView    one row for each thread a message is in: its own if it starts one, else those
+                   it names as root and fork; also messages of other types that may start one
+    ChannelsView   the posts that name or tag each channel, and its subscribers
+    VotesView      the latest vote of each author on each target
 
-All folds are commutative and idempotent: a row is only added, or replaced or removed by a later
-message in the same feed.
+Messages are folded in any order, and may be repeated. So all folds are commutative and idempotent:
+a row is only added, or replaced or removed by a later message in the same feed.
+
+The store rebuilds a view whose ``version`` has changed, and passes it only messages of its
+``types``, if it has any. With ``is_deferrable``, the newest messages wait until there are many or
+somebody reads the view. A fold has two halves, so that ``prepare_rows`` can run in another process.
 
 Private messages are not folded here. Votes, edits and the records of circles and questions belong
 to a message, and are in no thread.
@@ -32,18 +38,23 @@ from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
 from lichen.text.references import channel_meant
 from lichen.words import N_
 
-# A message's role in a thread: its root, a reply by ``root``, or a message in a side thread.
+# A message's role in a thread: its root, a reply that names it as ``root``, or a message that names
+# it as ``fork``. The latter is in a side thread, which starts at a reply. SQL uses these numbers.
 BEGINS = 0
 ANSWERS = 1
 IN_SIDE_THREAD = 2
 CHANNELS_OF_POST_MAX = 20
 """The most channels of one post: more than is ever meant, and a bound on its rows."""
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
-"""Types without a row in ``social_starts``: most of a log, and never another app's card."""
+"""Types without a row in ``social_starts``: most of a log, and never another app's card.
+
+None is the type of an encrypted message.
+"""
 NO_REPLIES = frozenset({"vote", "position", POST_EDIT, CIRCLE, MEMBER, CLOSE})
 """Types that are in no thread even with a ``root``: hundreds of them would hide its discussion."""
 
 _InChannel = tuple[str, int, bytes, int]
+"""A row of ``social_channels``: channel, ``received_no``, and the marks of thread and author."""
 _Values = list[tuple[Any, ...]]
 _ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
 _SET_NEWEST = """
@@ -59,7 +70,7 @@ INSERT INTO social_subscriptions(feed, channel, sequence, is_subscribed) VALUES 
 ON CONFLICT DO UPDATE SET sequence = excluded.sequence, is_subscribed = excluded.is_subscribed
 WHERE excluded.sequence > sequence
 """
-_ADD_PLACE = """
+_ADD_TO_THREAD = """
 INSERT INTO social_threads(thread, received_no, feed, role, is_post) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO NOTHING
 """
@@ -79,8 +90,9 @@ class ThreadsView:
     """Maps each thread to its messages. A post that names no thread starts its own.
 
     The partial indexes serve the timelines: one feed's latest roots or replies, and everybody's
-    latest posts. ``social_starts`` also has types that no app knows, so that installing an app
-    needs no new fold.
+    latest posts. ``social_starts`` has the messages of other types that name no root, such as
+    gatherings, which Home can show as cards. It also has types that no app knows, so that
+    installing an app needs no new fold.
     """
 
     name = "social_threads"
@@ -108,12 +120,12 @@ class ThreadsView:
         self.write_rows(db, self.prepare_rows(rows))
 
     def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[_Values, _Values]:
-        """Return the places of messages in threads, and the starts that are no posts."""
-        places = [
+        """Return the rows for ``social_threads``, and those for ``social_starts``."""
+        thread_rows = [
             (message_mark(thread), row.received_no, feed_mark(row.author), role, row.type == "post")
             for row in rows
             if row.type not in NO_REPLIES and isinstance(row.content, dict)
-            for thread, role in _places(row, row.content)
+            for thread, role in _thread_roles(row, row.content)
         ]
         starts = [
             (row.type, feed_mark(row.author), row.received_no, message_mark(row.key))
@@ -121,21 +133,24 @@ class ThreadsView:
             if row.type not in NO_STARTS
             and isinstance(row.content, dict)
             and row.content.get("root") is None
-            and row.content.get("partial") is not True  # a push is shown by its last message
+            # A long git push is split into messages, and is shown by the last, which lacks this.
+            and row.content.get("partial") is not True
         ]
-        return places, starts
+        return thread_rows, starts
 
     def write_rows(self, db: apsw.Connection, prepared: tuple[_Values, _Values]) -> None:
-        """Store places and starts."""
-        places, starts = prepared
-        db.executemany(_ADD_PLACE, places)
+        """Store the result of ``prepare_rows``."""
+        thread_rows, starts = prepared
+        db.executemany(_ADD_TO_THREAD, thread_rows)
         db.executemany(_ADD_START, starts)
 
 
 class ChannelsView:
     """Maps each normalized channel to its posts, each with its thread.
 
-    A deleted post is in no channel; ``social_channels_deleted`` excludes it if it is folded later.
+    ``social_channel_names`` has each channel's newest post, by which the list of channels is
+    ordered. A deleted post is in no channel. If the deletion is folded before the post,
+    ``social_channels_deleted`` keeps the post from being added.
     """
 
     name = "social_channels"
@@ -160,13 +175,15 @@ class ChannelsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add posts to their channels, remove deleted ones, and store subscriptions."""
         for row in rows:
+            # Of this view's types, only a valid deletion has an ``original``: the deleted post. The
+            # store passes deletions to ``fold``, and not to ``prepare_rows`` in another process.
             if row.original is not None:
                 _fold_deletion(db, row.original)
         self.write_rows(db, self.prepare_rows(rows))
 
     def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[list[_InChannel], _Values]:
         """Return the posts in channels, and the subscriptions."""
-        found: list[_InChannel] = []
+        channel_rows: list[_InChannel] = []
         subscriptions: _Values = []
         for row in rows:
             if row.type == "channel":
@@ -175,20 +192,22 @@ class ChannelsView:
                 root = parse_place({"root": row.content.get("root")}).root
                 thread = message_mark(root or row.key)
                 feed = feed_mark(row.author)
-                found += [(channel, row.received_no, thread, feed) for channel in channels]
-        return found, subscriptions
+                channel_rows += [(channel, row.received_no, thread, feed) for channel in channels]
+        return channel_rows, subscriptions
 
     def write_rows(self, db: apsw.Connection, prepared: tuple[list[_InChannel], _Values]) -> None:
         """Store the posts that are not deleted, and the subscriptions."""
-        found, subscriptions = prepared
+        channel_rows, subscriptions = prepared
         db.executemany(_SET_SUBSCRIPTION, subscriptions)
-        if found := found and _not_deleted(db, found):
-            db.executemany(_ADD_TO_CHANNEL, found)
-            db.executemany(_SET_NEWEST, dict(sorted(each[:2] for each in found)).items())
+        if channel_rows := channel_rows and _not_deleted(db, channel_rows):
+            db.executemany(_ADD_TO_CHANNEL, channel_rows)
+            # After sorting, the dict keeps the highest ``received_no`` of each channel.
+            newest_nos = dict(sorted(row[:2] for row in channel_rows))
+            db.executemany(_SET_NEWEST, newest_nos.items())
 
 
 class VotesView:
-    """Maps a target and an author to the latest vote; a withdrawal is stored as 0."""
+    """Maps a target and an author to the latest vote (a like); a withdrawal is stored as 0."""
 
     name = "social_votes"
     title = N_("Likes")
@@ -224,6 +243,7 @@ class VotesView:
 
 
 def _subscription_in(row: FoldRow) -> _Values:
+    """Return the row for a ``channel`` message in a list; an empty list if it is malformed."""
     match row.content:
         case {"channel": str(text), "subscribed": bool(is_on)} if name := channel_meant(text):
             return [(feed_mark(row.author), name, row.sequence, is_on)]
@@ -231,7 +251,10 @@ def _subscription_in(row: FoldRow) -> _Values:
 
 
 def _fold_deletion(db: apsw.Connection, post: FoldRow) -> None:
-    for channel in _channels_in(post.content) if isinstance(post.content, dict) else ():
+    """Remove a deleted post from its channels, and find the newest post of each again."""
+    if not isinstance(post.content, dict):
+        return
+    for channel in _channels_in(post.content):
         db.execute("INSERT OR IGNORE INTO social_channels_deleted VALUES (?)", (post.received_no,))
         db.execute(
             "DELETE FROM social_channels WHERE channel = ? AND received_no = ?",
@@ -241,14 +264,15 @@ def _fold_deletion(db: apsw.Connection, post: FoldRow) -> None:
         db.execute(_RESET_NEWEST, (channel,))
 
 
-def _not_deleted(db: apsw.Connection, found: list[_InChannel]) -> list[_InChannel]:
-    numbers = [each[1] for each in found]
+def _not_deleted(db: apsw.Connection, channel_rows: list[_InChannel]) -> list[_InChannel]:
+    """Return the rows of the posts whose deletion has not been folded."""
+    numbers = [row[1] for row in channel_rows]
     rows = db.execute(
         "SELECT received_no FROM social_channels_deleted WHERE received_no BETWEEN ? AND ?",
         (min(numbers, default=0), max(numbers, default=0)),
     )
     deleted = {number for (number,) in rows}
-    return [each for each in found if each[1] not in deleted]
+    return [row for row in channel_rows if row[1] not in deleted]
 
 
 def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
@@ -262,7 +286,7 @@ def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
     return channels_of(post)[:CHANNELS_OF_POST_MAX]
 
 
-def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId, int]]:
+def _thread_roles(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId, int]]:
     """Yield a message's threads with its role in each; ``root`` takes precedence over ``fork``."""
     root = content.get("root")
     fork = content.get("fork")
@@ -270,10 +294,11 @@ def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId
         if row.type == "post":
             yield row.key, BEGINS
         return
-    place = parse_place({"root": root, "fork": fork})
-    if place.root is not None:
-        yield place.root, ANSWERS
-    if place.fork is not None and place.fork != place.root:
-        yield place.fork, IN_SIDE_THREAD
-    if place.root is None and place.fork is None and row.type == "post":
+    position = parse_place({"root": root, "fork": fork})
+    if position.root is not None:
+        yield position.root, ANSWERS
+    if position.fork is not None and position.fork != position.root:
+        yield position.fork, IN_SIDE_THREAD
+    # Neither member was a valid id, so the post counts as one that names no thread.
+    if position.root is None and position.fork is None and row.type == "post":
         yield row.key, BEGINS

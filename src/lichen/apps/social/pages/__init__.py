@@ -1,4 +1,12 @@
-"""The pages of the social app."""
+"""The table of the social app's pages and watches, which ``app.py`` hands to the web app.
+
+A *watch* is a query that an open page runs again when the log has grown, to learn that it should
+change. ``everyday`` opens pages and watches to paired devices, such as a phone; the others work
+only on the peer's own computer.
+
+While the setting "Public network" is off, Home and the search show the owner's private circles. So
+``needs_circles`` has a progress bar shown in their place while the circles are still being indexed.
+"""
 
 from lichen.appkit.forms import form_action, form_page
 from lichen.apps.social.pages import (
@@ -22,9 +30,11 @@ from lichen.apps.social.pages import (
 from lichen.sdk.web import Page, Watch, everyday
 
 _CHAT_PATHS = ("/search/groups/{group}", "/search/private/{people}")
+"""The paths that search one chat: a group's, or a conversation with some people."""
 
 
 def _chat_pages(path: str) -> tuple[Page, ...]:
+    """Return the pages of one kind of chat: its search, its photos and its other files."""
     return (
         Page(path, search.show_search, needs_circles="without public network"),
         Page(path, search.search_typed, "POST", needs_circles="without public network"),
@@ -59,6 +69,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/search", search.show_search, needs_circles="without public network"),
     Page("/search", search.search_typed, "POST", needs_circles="without public network"),
     *(page for path in _CHAT_PATHS for page in _chat_pages(path)),
+    # ``retry_invite`` shows the page again when an invite that was entered on it has failed.
     Page("/welcome", welcome.show_welcome, retry_invite=welcome.show_join),
     Page("/welcome", welcome.leave_welcome, "POST"),
     form_action("/welcome/name", welcome.show_name, welcome.save_own_name),
@@ -66,6 +77,7 @@ _EVERYDAY_PAGES = everyday(
 )
 PAGES = (
     *_EVERYDAY_PAGES,
+    # A paired device can see that somebody has moved, but cannot answer the claim.
     Page("/people/{feed}/move", moves.send_answer, "POST"),
     *form_page(autostart.PATH, autostart.show_autostart, autostart.set_autostart),
 )

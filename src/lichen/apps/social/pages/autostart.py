@@ -1,4 +1,8 @@
-"""The page for starting Lichen without a terminal: at login, and from the applications menu."""
+"""The page for starting Lichen without a terminal: at login, and from the applications menu.
+
+``peer.autostart`` installs both. It is None unless ``lichen start`` runs the peer; the page then
+gets None for both states, and the form changes nothing.
+"""
 
 import asyncio
 
@@ -10,7 +14,10 @@ PATH = "/welcome/start"
 
 
 async def show_autostart(visit: Visit, error: ApiError | None) -> Answer:
-    """Show both switches. Raises ApiError on a phone."""
+    """Show both switches, with the ``error`` of a failed change.
+
+    Raises ApiError if the peer itself runs on a phone, where neither can be installed.
+    """
     autostart = visit.peer.autostart
     if autostart:
         autostart.require_desktop()
@@ -22,7 +29,10 @@ async def show_autostart(visit: Visit, error: ApiError | None) -> Answer:
 
 
 async def set_autostart(visit: Visit) -> Answer:
-    """Install or remove the service or the menu entry. Raises ApiError."""
+    """Turn one switch on or off: the menu entry with the field ``menu``, else the start at login.
+
+    Raises ApiError.
+    """
     switch = "menu" if "menu" in visit.form else "start"
     if autostart := visit.peer.autostart:
         turn = autostart.turn_menu if switch == "menu" else autostart.turn

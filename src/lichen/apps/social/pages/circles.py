@@ -1,4 +1,8 @@
-"""The posts of a public circle: its members' replies to its first message."""
+"""The posts of a public circle: its members' replies to its first message.
+
+A circle is a set of people who decide together, and its id is that of the message that founded it.
+The circles app asks every app for a section of a circle's page, through ``App.circle_part``.
+"""
 
 import asyncio
 
@@ -7,11 +11,12 @@ from lichen.sdk import Circle
 from lichen.sdk.web import Shown, Visit, title_of
 
 POSTS_SHOWN = 5
-"""The posts on the page of a circle."""
+"""How many posts the section shows."""
 
 
 async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
     """Return the section with the newest posts of a public circle, if it has any."""
+    # None stands for the list of circles. A circle with a group is private, and talks in its chat.
     if circle is None or circle.group is not None:
         return None
     peer = visit.peer

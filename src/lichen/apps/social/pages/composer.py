@@ -1,7 +1,17 @@
-"""The composer: writing, previewing and publishing posts and replies.
+"""The composer: the form for writing, previewing and publishing public posts and replies.
 
-Every step saves a draft first, and only publishing deletes it, so no input is lost. A form that is
-submitted twice publishes once, even across a restart of the peer.
+``/write`` shows it for a new post, and ``threads.py`` puts it below a thread. Both submit to
+``write``. While somebody types, the page's script sends the form to ``save_draft``.
+
+Each submission is saved as a draft (``drafts.py``), which is deleted once the post is published, so
+that a refusal loses no input. A form that is submitted twice publishes once, even across a restart
+of the peer: the owner's latest messages are searched for its text.
+
+A form that is sent with ``?hold`` is not signed at once, but *held* for a time in which the owner
+can undo it (``undo.py``). A *side thread* is a thread whose root is a reply in another thread.
+
+Before it publishes, the form may come back with a question: who is meant by an ``@Name`` that fits
+several people, or whether a name that only a private circle knows may become public.
 """
 
 import asyncio
@@ -42,33 +52,37 @@ from lichen.sdk.web import (
 
 
 class Composer(msgspec.Struct, frozen=True):
-    """The state of a form for a post or a reply.
-
-    ``place`` is the key of its draft, and ``is_kept`` means that the text came from there.
-    ``answers`` is the message being replied to in the thread ``root``, or None for the whole
-    thread; ``answered`` is that message if it is stored. ``since`` is the owner's latest sequence
-    when the form was rendered. ``used`` and ``limit`` are UTF-16 units of the signed message, or 0
-    if not shown. ``said`` is the text with its mentions resolved by ``choices``. ``held`` lists
-    other pending or failed posts. ``is_undone`` means that this post was held and then undone.
-    ``was`` is the version of the draft that is shown.
-    """
+    """The state of a form for a post or a reply. Its fields are keys of the page's JSON form."""
 
     place: str
+    """The key under which the form's draft is saved."""
     root: MsgId | None = None
+    """The first message of the thread that is replied to; None for a new post."""
     answers: MsgId | None = None
+    """The one message that is replied to; None for a reply to the whole thread."""
     answered: Entry | None = None
+    """The message ``answers``, if it is stored."""
     text: str = ""
     channel: str = ""
     since: int = 0
+    """The owner's latest sequence when the form was rendered. A duplicate comes after it."""
     is_kept: bool = False
+    """The text is from a draft or a submitted form."""
     used: int = 0
+    """The size of the signed message in UTF-16 units; 0 until it is measured, like ``limit``."""
     limit: int = 0
     choices: Choices = {}
+    """Whom the writer means by each ambiguous name; None for nobody."""
     said: Resolved = Resolved("")
+    """The text with its mentions resolved by ``choices``."""
     warning: str = ""
+    """The content warning, which readers see instead of the text until they open it."""
     held: list[Held] = []
+    """The owner's other posts that are being held, or whose signing has failed."""
     is_undone: bool = False
+    """This post was held, and the owner has just undone it."""
     was: str = ""
+    """The version of the draft that is shown, by which another window's change is noticed."""
     answers_deleted: bool = False
     """Whether the message being replied to, or else the root, was deleted by its author."""
     revealed: tuple[Revealed, ...] = ()
@@ -87,8 +101,9 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
     draft = drafts.find_draft(visit, purpose)
     place = drafts.new_place(purpose) if draft is None else draft.place
     fields = {} if draft is None else draft.fields
-    asked = visit.query.get("answer")
-    answers = fields.get(drafts.ANSWERS) if asked is None else message_in(asked)
+    # ``?answer`` overrides the message that the draft replies to; an empty one means the thread.
+    answer_segment = visit.query.get("answer")
+    answers = fields.get(drafts.ANSWERS) if answer_segment is None else message_in(answer_segment)
     return _refreshed(
         visit,
         Composer(
@@ -112,44 +127,48 @@ def _refreshed(visit: Visit, composer: Composer) -> Composer:
     stored = None if key is None else log.get(key)
     entry = None if stored is None else read_entry(stored)
     since = log.received(visit.peer.id)
-    was = drafts.version_at(visit, composer.place)
+    draft_version = drafts.version_at(visit, composer.place)
     return msgspec.structs.replace(
         composer,
         answered=entry if composer.answers else None,
         answers_deleted=entry is not None and entry.change == "deleted",
         since=since,
-        was=was,
+        was=draft_version,
     )
 
 
-def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:
+def _measured(peer: Peer, own: FeedId, composer: Composer) -> Composer:
     """Return a composer with the text and the size of the message as it would be published now."""
-    said = _resolved(store, own, composer)
-    place = ThreadPosition()
+    resolved = _resolved(peer, own, composer)
+    position = ThreadPosition()
     if composer.root is not None:
-        branch = _branch(store, composer)
-        found = threads.reply_place(store, composer.root, branch, is_fork=True)
-        place = found or ThreadPosition(root=composer.root, branch=(composer.root,))
+        branch = _branch(peer, composer)
+        in_thread = threads.reply_place(peer, composer.root, branch, is_fork=True)
+        # If nothing of the thread is stored, the size is estimated for a reply to its root.
+        position = in_thread or ThreadPosition(root=composer.root, branch=(composer.root,))
     channel = normalize_channel(composer.channel)
-    files = file_mentions(store.blobs, said.text)
+    files = file_mentions(peer.blobs, resolved.text)
     content = post_content(
-        store,
-        said.text,
+        peer,
+        resolved.text,
         files,
-        place,
+        position,
         answers=composer.answers,
         channel=channel,
         warning=composer.warning,
     )
-    used, limit = social.post_size(content, store.log.received(own) + 1)
-    return msgspec.structs.replace(composer, said=said, used=used, limit=limit)
+    used, limit = social.post_size(content, peer.log.received(own) + 1)
+    return msgspec.structs.replace(composer, said=resolved, used=used, limit=limit)
 
 
 def _resolved(store: Records, own: FeedId, composer: Composer) -> Resolved:
-    """Return the text with its mentions resolved, including the authors in the thread."""
+    """Return the text with its mentions resolved.
+
+    The authors in the thread can be mentioned too, and in a side thread also those of the main one.
+    """
     root = composer.root
-    answered = [] if root is None else [root, threads.thread_root(store, root)]
-    return resolve_post(store, own, composer.text, composer.choices, answered)
+    thread_ids = [] if root is None else [root, threads.thread_root(store, root)]
+    return resolve_post(store, own, composer.text, composer.choices, thread_ids)
 
 
 def _branch(store: Records, composer: Composer) -> list[MsgId]:
@@ -159,7 +178,7 @@ def _branch(store: Records, composer: Composer) -> list[MsgId]:
     return threads.branch_to(store, composer.root, composer.answers)
 
 
-def _typed(visit: Visit) -> Composer:
+def _save_submitted(visit: Visit) -> Composer:
     """Return the composer for a submitted form, and save its draft. Raises ApiError.
 
     A reply to an invalid id is refused rather than published as a new post.
@@ -192,7 +211,11 @@ def _typed(visit: Visit) -> Composer:
 
 
 async def show_write(visit: Visit) -> Answer:
-    """Show the composer for a new post. Without the public network, plain Write is the chat."""
+    """Show the composer for a new post.
+
+    While the setting "Public network" is off, Write leads to the chat of the owner's private circle
+    instead, unless the link has a query, as one to a draft does.
+    """
     if not (visit.has_public_network or visit.query) and (chat := await chat_path(visit.peer)):
         return Moved(chat)
     return await _show_composer(visit, composer_of(visit))
@@ -207,17 +230,26 @@ async def _show_composer(
     has_new_files: bool = False,
     error: ApiError | None = None,
 ) -> Answer:
+    """Show the form with its size, the people whom it mentions, and the owner's other drafts.
+
+    ``is_asked`` asks who is meant by an ambiguous name. ``has_new_files`` says that files were just
+    attached, which the writer can describe before publishing.
+    """
     await visit.peer.folded()
     composer = _refreshed(visit, composer)
     composer = await asyncio.to_thread(_measured, visit.peer, visit.peer.id, composer)
     mentions = social.mentions_in(composer.said.text)
-    people = [FeedId(each.link) for each in mentions if each.link.startswith("@")]
-    others = [draft for draft in drafts.drafts(visit) if draft.place != composer.place]
-    shown = {*people, *(FeedId(each.purpose) for each in others if each.purpose.startswith("@"))}
+    people = [FeedId(mention.link) for mention in mentions if mention.link.startswith("@")]
+    other_drafts = [draft for draft in drafts.drafts(visit) if draft.place != composer.place]
+    # The purpose of a profile's draft is that person's id.
+    profiled = (FeedId(draft.purpose) for draft in other_drafts if draft.purpose.startswith("@"))
+    feeds = {*people, *profiled}
     if composer.answered is not None:
-        shown.add(composer.answered.author)
-    shown |= {feed for each in composer.said.named for fit in each.fits for feed in fit.feeds}
-    faces = await visit.peer.faces(shown, is_private=False)
+        feeds.add(composer.answered.author)
+    feeds |= {feed for name in composer.said.named for fit in name.fits for feed in fit.feeds}
+    # A public post is previewed with public names. But the question about a name from a private
+    # circle shows its bearers as the circle knows them.
+    faces = await visit.peer.faces(feeds, is_private=False)
     if bearers := bearers_of(composer.revealed):
         private = await visit.peer.faces(bearers, is_private=True)
         faces |= {feed: private[feed] for feed in bearers - {visit.peer.id}}
@@ -230,7 +262,7 @@ async def _show_composer(
             "has_new_files": has_new_files,
             "fault": error,
             "named": people,
-            "begun": others,
+            "begun": other_drafts,
             "faces": faces,
         },
         400 if error else 200,
@@ -238,22 +270,26 @@ async def _show_composer(
 
 
 async def write(visit: Visit) -> Answer:
-    """Publish or preview a form's post, or move it to another thread.
+    """Handle a submitted composer. The field ``act`` says which button was pressed.
 
-    The form is shown again to ask about a name that matches several people, or that only private
-    circles know.
+    preview   show the form again with a preview; so does attaching a file
+    thread    make the reply one to the whole thread
+    side      move the reply to a side thread at the answered message
+    (other)   publish, unless a name first needs the writer's answer
     """
     try:
         written = await attach_files(visit, is_private=False)
     except ApiError as error:
-        return await _show_composer(visit, _typed(visit), error=error)
-    store = visit.peer
+        return await _show_composer(visit, _save_submitted(visit), error=error)
+    peer = visit.peer
     own = visit.peer.id
     if "@" in written.text:
         await visit.peer.folded()
-    text, revealed = await asyncio.to_thread(review_names, store, own, written.text, visit.form)
+    # Apply the writer's answers about names from private circles. ``revealed`` has those that
+    # remain in the text; ``is_meant`` is true of one that the writer has confirmed.
+    text, revealed = await asyncio.to_thread(review_names, peer, own, written.text, visit.form)
     visit = msgspec.structs.replace(visit, form={**visit.form, "text": text})
-    composer = msgspec.structs.replace(_typed(visit), revealed=revealed)
+    composer = msgspec.structs.replace(_save_submitted(visit), revealed=revealed)
     act = visit.form.get("act")
     if act == "thread" and composer.root is not None:
         return _reply_to_thread(visit, composer)
@@ -261,15 +297,16 @@ async def write(visit: Visit) -> Answer:
         return _move_to_side_thread(visit, composer)
     if act == "preview" or written.has_new:
         return await _show_composer(visit, composer, is_preview=True, has_new_files=written.has_new)
-    key = await asyncio.to_thread(find_published, visit, composer.root)
-    if key is not None:
-        path = _path_of(composer, key)
+    published_id = await asyncio.to_thread(find_published, visit, composer.root)
+    # This form was submitted before, and only the response was lost.
+    if published_id is not None:
+        path = _path_of(composer, published_id)
     else:
-        said = await asyncio.to_thread(_resolved, store, own, composer)
-        if said.open_names or not all(each.is_meant for each in revealed):
-            return await _show_composer(visit, composer, is_asked=bool(said.open_names))
+        resolved = await asyncio.to_thread(_resolved, peer, own, composer)
+        if resolved.open_names or not all(name.is_meant for name in revealed):
+            return await _show_composer(visit, composer, is_asked=bool(resolved.open_names))
         try:
-            path = await _publish(visit, composer, said)
+            path = await _publish(visit, composer, resolved)
         except ApiError as error:
             return await _show_composer(visit, composer, is_preview=True, error=error)
     # The post is published: failing to drop its draft must not make the user send it again.
@@ -278,10 +315,11 @@ async def write(visit: Visit) -> Answer:
     return Moved(path)
 
 
-async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
-    """Publish a post, or hold it with ``?hold``; return its path. Raises ApiError.
+async def _publish(visit: Visit, composer: Composer, resolved: Resolved) -> str:
+    """Publish a post, or hold it with ``?hold``; return the path to go to. Raises ApiError.
 
-    A post that would be refused after the wait is refused at once.
+    A post that is to be held goes through a dry run, so that it is refused at once and not after
+    the wait. Nothing is held while the peer is *guarded*, which means that publishing is blocked.
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.status().is_guarded
@@ -293,7 +331,7 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
         answers=composer.answers,
         channel=composer.channel or None,
         content_warning=composer.warning,
-        people={each.name: each.feed for each in said.named},
+        people={name.name: name.feed for name in resolved.named},
         dry_run=is_held,
     )
     result = await post(peer, request)
@@ -304,6 +342,7 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
 
 
 def _path_of(composer: Composer, key: MsgId) -> str:
+    """Return where to go after publishing: a new post's thread, or a reply within its thread."""
     return f"/thread/{segment_of(key)}" if composer.root is None else path_of_post(key)
 
 
@@ -312,25 +351,35 @@ def _reply_to_thread(visit: Visit, composer: Composer) -> Moved:
     assert composer.root is not None, "a reply has a thread"
     with suppress(StoreError):
         drafts.save(visit, composer.place, {**visit.form, drafts.ANSWERS: ""})
+    # ``side`` keeps the page on this root even if it is a reply. ``answer`` is cleared.
     return Moved(f"/thread/{segment_of(composer.root)}?side&answer=#reply")
 
 
 def _move_to_side_thread(visit: Visit, composer: Composer) -> Moved:
     """Move the draft to the side thread that starts at the answered message."""
     assert composer.answers is not None, "a side thread begins at a message"
-    moved = drafts.Draft(drafts.new_place(composer.answers), {}, 0)
-    drafts.save(visit, moved.place, visit.form)
+    side_draft = drafts.Draft(drafts.new_place(composer.answers), {}, 0)
+    drafts.save(visit, side_draft.place, visit.form)
     drafts.drop(visit, composer.place)
-    return Moved(moved.path)
+    return Moved(side_draft.path)
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Save the draft of any form, unless its post is already published or held."""
+    """Save the draft that a page sends while somebody types, for a post or a profile.
+
+    If the form's post is already published or held, its draft is deleted instead, so that a late
+    save does not bring the text back.
+    """
     purpose = drafts.purpose_in(visit.form)
     place = drafts.place_in(visit, purpose)
     root = MsgId(purpose) if is_msg_id(purpose) else None
-    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await form_text(visit)})
-    if await asyncio.to_thread(find_published, sent, root) is None and not find_held(sent, root):
+    # Compare the text as ``write`` would publish it, with emoji and descriptions of pictures.
+    as_submitted = msgspec.structs.replace(
+        visit, form={**visit.form, "text": await form_text(visit)}
+    )
+    if await asyncio.to_thread(find_published, as_submitted, root) is None and not find_held(
+        as_submitted, root
+    ):
         drafts.save(visit, place, visit.form)
     else:
         drafts.drop(visit, place)

@@ -1,15 +1,24 @@
 """Drafts: the contents of forms, stored on this machine until they are published.
 
-A draft's key, its ``place``, consists of a purpose (``new`` for a post, the root of a thread, or a
-person) and a random token, its ``word``, so that two windows never overwrite each other. The text
-is stored at the place itself, and every other field at ``PLACE FIELD``. A program that needs only
-one draft for each purpose omits the token.
+The composer, the profile form and the welcome save their fields here. These drafts are not
+encrypted, so nothing from a private chat or circle may be saved in one.
 
-Two devices may show the same draft. A form says which version it was rendered with (``was``), and a
-draft remembers the form that saved it last (``PLACE writer``). A form whose draft another one has
-changed continues at a new place.
+A draft's key, its ``place``, is ``PURPOSE TOKEN``. The purpose is ``new`` for a post, the root of a
+thread for a reply, or a person's id for a profile. The token, ``word`` in the code, is random, so
+that two windows never overwrite each other. A program that needs only one draft for each purpose
+omits it. The text is stored at the place itself, and every other field at ``PLACE FIELD``.
 
-A form that is submitted twice is detected by its post being in the log already, or being held.
+Two devices may show the same draft. Then the second one to save continues at a new place, so that
+neither text is lost. A draft remembers the form that saved it last at ``PLACE writer``, and a form
+has these hidden fields:
+
+    draft   the place that it was rendered with
+    was     the version, a digest, of the draft that it was rendered with
+    once    a random token that differs for each rendering
+    since   the owner's latest sequence when it was rendered
+
+A form that is submitted twice is detected by its post being in the log already, or being *held*:
+waiting for the time to undo to pass (``undo.py``).
 """
 
 import re
@@ -34,9 +43,14 @@ WARNING = "warning"
 HELD = "held"
 """Marks the draft of a held post. Its value is the owner's latest sequence at that time."""
 FIELDS = (TEXT, "description", "name", "channel", WARNING, ANSWERS, HELD)
+"""The fields of a form that are saved. ``TEXT`` must be the first."""
 WRITER = "writer"
+"""The suffix of the key that identifies the form that saved a draft last."""
 TYPED = frozenset(FIELDS) - {ANSWERS, HELD}
+"""The fields that a person types. A draft without any of them is empty."""
 
+# Matches a stored key. Its groups are the place, the purpose, and the field (None for the text). A
+# ``WRITER`` key does not match.
 _match_key = re.compile(
     rf"((\S+)(?: [\w-]{{16}})?)(?: ({'|'.join(FIELDS[1:])}))?", re.ASCII
 ).fullmatch
@@ -77,12 +91,13 @@ class Draft(msgspec.Struct, frozen=True):
 
     @property
     def words(self) -> str:
-        """Return the text that represents the draft in a list."""
+        """Return the text that represents the draft in a list: the first of ``FIELDS`` it has."""
         return next(self.fields[name] for name in FIELDS if name in self.fields)
 
 
 def new_place(purpose: str) -> str:
     """Return a new, unique place."""
+    # Twelve bytes give the 16 characters that ``_match_key`` expects.
     return f"{purpose} {secrets.token_urlsafe(12)}"
 
 
@@ -93,57 +108,61 @@ def place_in(visit: Visit, purpose: str) -> str:
     and keeps it from then on.
     """
     place = visit.form.get("draft", "")
-    found = _match_key(place)
-    if found is None or found[2] != purpose or found[3]:
+    parts = _match_key(place)
+    if parts is None or parts[2] != purpose or parts[3]:
         return purpose
     if not (writer := _writer_of(visit.form)):
         return place
+    # The form may have been given a new place by an earlier save, of which its page knows nothing.
     for key, saved in visit.peer.drafts.all().items():
         if saved.text == writer and key.startswith(f"{purpose} ") and key.endswith(f" {WRITER}"):
             return key.removesuffix(f" {WRITER}")
-    harmless = {visit.form["was"], _version_of(visit.form), _version_of({})}
-    return place if version_at(visit, place) in harmless else new_place(purpose)
+    # Overwriting loses nothing if the draft is as the form showed it, equals the form, or is gone.
+    harmless_versions = {visit.form["was"], _version_of(visit.form), _version_of({})}
+    return place if version_at(visit, place) in harmless_versions else new_place(purpose)
 
 
 def version_at(visit: Visit, place: str) -> str:
     """Return the version of a stored draft, for the field ``was`` of the form that shows it."""
     saved = {name: visit.peer.drafts.get(_key(place, name)) for name in TYPED}
-    return _version_of({name: each.text for name, each in saved.items() if each})
+    return _version_of({name: entry.text for name, entry in saved.items() if entry})
 
 
 def _version_of(fields: Mapping[str, str]) -> str:
-    others = {name: fields[name] for name in sorted(TYPED - {TEXT}) if fields.get(name)}
+    """Return a digest of the typed fields. Empty fields count as absent."""
+    other_fields = {name: fields[name] for name in sorted(TYPED - {TEXT}) if fields.get(name)}
     text = fields.get(TEXT, "")
-    return digest_of((text, others) if others else text)
+    return digest_of((text, other_fields) if other_fields else text)
 
 
 def _writer_of(form: Mapping[str, str]) -> str:
     """Return what identifies a rendered form, or "" for a program's or a held post's fields."""
-    is_open = "was" in form and not form.get(HELD)
-    return digest_of((form.get("once"), form.get("draft"))) if is_open else ""
+    is_rendered = "was" in form and not form.get(HELD)
+    return digest_of((form.get("once"), form.get("draft"))) if is_rendered else ""
 
 
 def purpose_in(form: Mapping[str, str]) -> str:
-    """Return the purpose of a submitted draft."""
-    named = form.get("draft", "").partition(" ")[0] or form.get("root", "")
-    return named if is_msg_id(named) or is_feed_id(named) else NEW
+    """Return the purpose of a submitted form, from its place or its root; ``NEW`` by default."""
+    purpose = form.get("draft", "").partition(" ")[0] or form.get("root", "")
+    return purpose if is_msg_id(purpose) or is_feed_id(purpose) else NEW
 
 
 def drafts(visit: Visit) -> list[Draft]:
     """Return the editable drafts: all except those waiting to be signed."""
-    waiting = {word for word, hold in holds_of(visit.peer).items() if hold.is_pending}
+    waiting = {token for token, hold in holds_of(visit.peer).items() if hold.is_pending}
     return [draft for draft in all_drafts(visit) if draft.word not in waiting]
 
 
 def all_drafts(visit: Visit) -> list[Draft]:
     """Return all drafts, the last saved first."""
-    found: dict[str, Draft] = {}
+    by_place: dict[str, Draft] = {}
     for key, saved in visit.peer.drafts.all().items():
         parts = _match_key(key)
         if parts is not None:
-            draft = found.setdefault(parts[1], Draft(parts[1], {}, saved.saved_ms))
+            draft = by_place.setdefault(parts[1], Draft(parts[1], {}, saved.saved_ms))
             draft.fields[parts[3] or TEXT] = saved.text
-    return [draft for draft in found.values() if TYPED & draft.fields.keys()]
+    # The store evicts single keys, so a draft may have nothing typed left.
+    return [draft for draft in by_place.values() if TYPED & draft.fields.keys()]
 
 
 def find_draft(visit: Visit, purpose: str) -> Draft | None:
@@ -153,12 +172,12 @@ def find_draft(visit: Visit, purpose: str) -> Draft | None:
     """
     if "anew" in visit.query:
         return None
-    fitting = [draft for draft in drafts(visit) if draft.purpose == purpose]
-    if named := visit.query.get("channel"):
-        channel = normalize_channel(named)
-        fitting = [each for each in fitting if normalize_channel(each.channel) == channel]
-    word = visit.query.get("draft")
-    return next((draft for draft in fitting if word in {None, draft.word}), None)
+    candidates = [draft for draft in drafts(visit) if draft.purpose == purpose]
+    if typed_channel := visit.query.get("channel"):
+        channel = normalize_channel(typed_channel)
+        candidates = [draft for draft in candidates if normalize_channel(draft.channel) == channel]
+    token = visit.query.get("draft")
+    return next((draft for draft in candidates if token in {None, draft.word}), None)
 
 
 def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
@@ -187,10 +206,11 @@ def _key(place: str, field: str) -> str:
 
 
 def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
-    """Return the post that a form has already published, or None.
+    """Return the id of the post that a form has already published, or None.
 
-    A post counts if it has the same text and place and is newer than the form. This happens when
-    the response to the first submission was lost.
+    A post counts if it is newer than the form, and has the same text, thread, channel and content
+    warning. If the form answers one message, the post's ``branch`` must begin with it. This happens
+    when the response to the first submission was lost.
     """
     form = visit.form
     log = visit.peer.log
@@ -201,8 +221,8 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))
     # A mention may have been published under another name than was typed.
-    named = resolve_post(visit.peer, own, form.get(TEXT, ""), choices_in(form)).text
-    typed = (_typed(form, root), _typed({**form, TEXT: named}, root))
+    linked_text = resolve_post(visit.peer, own, form.get(TEXT, ""), choices_in(form)).text
+    expected = (_comparable_post(form, root), _comparable_post({**form, TEXT: linked_text}, root))
     for sequence in range(last, max(since, last - OWN_POSTS_SEARCHED_MAX), -1):
         stored = log.at(own, sequence)
         entry = None if stored is None else read_entry(stored)
@@ -210,28 +230,36 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
             warning = entry.content.get("contentWarning", "")
             text = unlink_names(entry.text).rstrip()
             published = text, entry.place.root, entry.channel, warning
-            if published in typed and entry.place.branch[: len(answers)] == answers:
+            if published in expected and entry.place.branch[: len(answers)] == answers:
                 return entry.key
     return None
 
 
 def find_held(visit: Visit, root: MsgId | None) -> str | None:
-    """Return the token of the hold that is holding a form's post, or has since signed it."""
+    """Return the token of the hold that is holding a form's post, or has since signed it.
+
+    A post that was signed before the form was rendered does not count, so that the same text can be
+    posted again on purpose. None if there is no such hold.
+    """
     fingerprint = fingerprint_of(visit.form, root)
     since = number_in(visit.form, "since")
-    for word, hold in holds_of(visit.peer).items():
+    for token, hold in holds_of(visit.peer).items():
         is_later = hold.stored is not None and since is not None and hold.stored.sequence > since
         if hold.fingerprint == fingerprint and (hold.is_pending or is_later):
-            return word
+            return token
     return None
 
 
 def fingerprint_of(form: Mapping[str, str], root: MsgId | None) -> str:
-    """Return a digest that is equal for forms with the same text and place."""
-    return digest_of((_typed(form, root), form.get(ANSWERS, "")))
+    """Return a digest that is equal for forms that would publish the same post."""
+    return digest_of((_comparable_post(form, root), form.get(ANSWERS, "")))
 
 
-def _typed(form: Mapping[str, str], root: MsgId | None) -> tuple[str | None, ...]:
+def _comparable_post(form: Mapping[str, str], root: MsgId | None) -> tuple[str | None, ...]:
+    """Return a form's text, root, channel and warning, normalized as for a published post.
+
+    Mentions are reduced to their names, so that a text is equal before and after they are linked.
+    """
     channel = normalize_channel(form.get("channel", ""))
     warning = " ".join(form.get(WARNING, "").split())
     return unlink_names(form.get(TEXT, "")).rstrip(), root, channel, warning

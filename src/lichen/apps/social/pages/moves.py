@@ -1,4 +1,11 @@
-"""The claims on a profile that somebody has moved, and the form that answers one."""
+"""The claims on a profile that somebody has moved, and the form that answers one.
+
+A *move* is a change to a new identity. The new feed *claims* to succeed an old id, and the owner of
+this peer accepts or dismisses that; a claim without an answer is *open*. A ``Succession`` is an old
+id with the claims to it. The rules are in ``apps/social/moves.py``.
+
+The ``watch_`` functions are queries that an open page repeats, to learn that it should change.
+"""
 
 import asyncio
 
@@ -9,19 +16,19 @@ from lichen.sdk import FeedId, JsonValue, Succession, network_of
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, feed_at, segment_of
 
 ACCEPTERS_MAX = 3
-"""People who are named as having accepted a claim."""
+"""The most people who are named as having accepted a claim."""
 
 
 async def moves_part(visit: Visit, feed: FeedId) -> tuple[dict[str, object], set[FeedId]]:
-    """Return the data of ``social/parts/moves.html``, and the feeds that it names."""
+    """Return the data of ``social/parts/moves.html`` for a profile, and the feeds that it names."""
     peer = visit.peer
-    found = await list_moves(peer, ListMoves(feed))
+    moves = await list_moves(peer, ListMoves(feed))
     network = await asyncio.to_thread(network_of, peer, peer.id)
-    claims = [claim for each in found for claim in each.claims]
-    movers = {each.old for each in found} | {claim.new for claim in claims}
+    claims = [claim for move in moves for claim in move.claims]
+    movers = {move.old for move in moves} | {claim.new for claim in claims}
     data = {
-        "moves": found,
-        "moves_version": digest_of(found),
+        "moves": moves,
+        "moves_version": digest_of(moves),
         "accepters_max": ACCEPTERS_MAX,
         "mover_ids": movers,
         "blocked_ids": movers & network.blocks,
@@ -31,27 +38,33 @@ async def moves_part(visit: Visit, feed: FeedId) -> tuple[dict[str, object], set
 
 
 async def send_answer(visit: Visit) -> Answer:
-    """Accept or dismiss a claim, or undo that."""
+    """Accept or dismiss a claim, or undo that. The form has ``old``, ``new`` and ``answer``."""
     feed = feed_at(visit)
     request = AnswerMove.parse([{key: visit.form.get(key) for key in AnswerMove.POSITIONAL}])
+    # A call through the API would take this lock, so a direct call has to as well.
     async with visit.peer.lock(request.LOCK):
         await answer_move(visit.peer, request)
     return Moved(f"/people/{segment_of(feed)}#moves")
 
 
 async def watch_moves(visit: Visit) -> JsonValue:
-    """Return the version of the claims around the feed ``of``."""
+    """Return a digest of the claims around the feed ``?of``. Its profile reloads on a change."""
     return {"version": digest_of(await _watched(visit))}
 
 
 async def watch_moved(visit: Visit) -> JsonValue:
-    """Return a sentence if the feed ``of`` has made a claim that is not answered; else null."""
-    feed, found = visit.query.get("of"), await _watched(visit)
-    if any(claim.new == feed and claim.state == "open" for each in found for claim in each.claims):
+    """Return a warning if the feed ``?of`` has made a claim that is still open; else null.
+
+    It is shown after an invite was used, and the inviter's messages may arrive only later.
+    """
+    feed = visit.query.get("of")
+    moves = await _watched(visit)
+    if any(claim.new == feed and claim.state == "open" for move in moves for claim in move.claims):
         return {"text": visit.words.gettext("They say that they had another identity before.")}
     return None
 
 
 async def _watched(visit: Visit) -> list[Succession]:
+    """Return the claims by and about the feed ``?of``; none if that is no feed id."""
     feed = visit.query.get("of", "")
     return await list_moves(visit.peer, ListMoves(feed)) if is_feed_id(feed) else []

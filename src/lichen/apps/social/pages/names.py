@@ -1,4 +1,8 @@
-"""The page ``/names?id=ID``. It saves no draft, because this app's drafts are not encrypted."""
+"""The page ``/names?id=ID``: who calls a feed, message or blob what, and forms to name it.
+
+The owner can give that *subject* a public name, and a private one that is encrypted to themselves.
+The page saves no draft, because this app's drafts are not encrypted.
+"""
 
 from urllib.parse import urlencode
 
@@ -19,19 +23,23 @@ from lichen.words import N_
 
 
 async def show_names(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show who uses which name for a subject, and the forms to give one."""
+    """Show who uses which name for a subject, and the forms to give one.
+
+    After an ``error``, the forms keep what was typed.
+    """
     subject = _subject(visit)
     names = await all_names(visit.peer, subject)
     feeds = {feed for name in names for feed in name.by[:USERS_MAX]}
-    given = {name.source: name.text for name in names}
+    # The source of the owner's private name is "private", and that of their public one "mine".
+    name_by_source = {name.source: name.text for name in names}
     return Shown(
         "social/names.html",
         {
             "subject": subject,
             "names": names,
             "users_max": USERS_MAX,
-            "private": visit.form.get("private", given.get("private", "")),
-            "public": visit.form.get("public", given.get("mine", "")),
+            "private": visit.form.get("private", name_by_source.get("private", "")),
+            "public": visit.form.get("public", name_by_source.get("mine", "")),
             "is_secret": is_private_message(visit.peer, subject),
             "fault": error,
             "faces": await visit.peer.faces(feeds | {subject} if is_feed_id(subject) else feeds),
@@ -43,12 +51,14 @@ async def show_names(visit: Visit, error: ApiError | None = None) -> Answer:
 async def give_name(visit: Visit) -> Answer:
     """Give a subject a private or a public name; an empty field removes it."""
     subject = _subject(visit)
+    # A private message gets no public name, so a form with only that field is refused below.
     is_private = "private" in visit.form or is_private_message(visit.peer, subject)
     field = "private" if is_private else "public"
     if field not in visit.form:
         raise ApiError("usage", N_("This form could not be read."))
     name = visit.form[field].strip() or None
     try:
+        # Both methods declare this lock, which a direct call has to take itself.
         async with visit.peer.lock(SetProfile.LOCK):
             if field == "private":
                 await set_private_name(visit.peer, SetPrivateName(subject, name))
@@ -60,6 +70,7 @@ async def give_name(visit: Visit) -> Answer:
 
 
 def _subject(visit: Visit) -> str:
+    """Return the id in ``?id``, which may have been pasted; by default the owner's."""
     return parse_subject(clean_pasted(visit.query.get("id", visit.peer.id)))
 
 

@@ -1,4 +1,9 @@
-"""Where profiles and Write lead while the public network is off."""
+"""Where profiles and Write lead while the public network is off.
+
+With that setting off, the owner uses Lichen only in *private circles*: sets of people who decide
+together, and have an encrypted *group* for their chat. A *fellow* is another member. A circle can
+be continued by a new one, and a *community* is such a line of circles, which members see as one.
+"""
 
 import asyncio
 
@@ -11,7 +16,7 @@ from lichen.sdk.web import segment_of
 async def private_circles(peer: Peer) -> list[Circle]:
     """Return the private circles that the owner has joined."""
     await peer.circles.folded()
-    return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]
+    return [circle for circle in await asyncio.to_thread(peer.circles.joined) if circle.group]
 
 
 def fellow_members(peer: Peer) -> list[FeedId]:
@@ -22,7 +27,11 @@ def fellow_members(peer: Peer) -> list[FeedId]:
 
 
 async def member_path(peer: Peer, feed: FeedId) -> str | None:
-    """Return the path of a fellow member's profile in the first circle that they share."""
+    """Return the path of a fellow's profile in the first private circle that they share.
+
+    None if they share none, or a newer key has taken the place of ``feed`` there.
+    """
+    # ``own_circles`` has only the latest circle of each line, so those are tried first.
     circles = [*await own_circles(peer), *await private_circles(peer)]
     communities = await asyncio.to_thread(lambda: [*map(peer.circles.community, circles)])
     for community in communities:
@@ -33,7 +42,10 @@ async def member_path(peer: Peer, feed: FeedId) -> str | None:
 
 
 async def chat_path(peer: Peer) -> str | None:
-    """Return the path of the only circle's chat, or of all chats if there are several circles."""
+    """Return the path of the only circle's chat, or of all chats if there are several circles.
+
+    None if the owner has no private circle, or its group is not known here.
+    """
     circles = await own_circles(peer)
     if len(circles) > 1:
         return "/private"

@@ -1,4 +1,10 @@
-"""The menu of a message, and the pages to edit it, to read its history, and to delete it."""
+"""The menu of a message, and the pages to edit it, to read its history, and to delete it.
+
+An edit or deletion is a new message that readers apply to the original;
+``apps/social/revisions.py`` publishes them. ``check_revisable`` raises ApiError unless the message
+is the owner's own, is public, and has a type that allows it. The SDK's ``TextForm`` handles the
+drafts, previews and files of an edit.
+"""
 
 import asyncio
 from collections.abc import Mapping
@@ -29,6 +35,7 @@ from lichen.sdk.web import (
 async def show_menu(visit: Visit) -> Answer:
     """Show what can be done with a message."""
     entry = await find_entry(visit.peer, message_at(visit))
+    # Private facts hold the owner's choices, such as mutes, whose state the menu shows.
     await visit.peer.private.folded(FactsView.name)
     data = {
         "entry": entry,
@@ -41,26 +48,27 @@ async def show_menu(visit: Visit) -> Answer:
 
 async def show_editing(visit: Visit) -> Answer:
     """Show the form with the draft of an edit, else with the current text."""
-    entry, form = await _open(visit)
+    entry, form = await _entry_and_form(visit)
     check_revisable(visit.peer, entry, EDIT)
     return await _show_form(form, form.open())
 
 
 async def send_edit(visit: Visit) -> Answer:
     """Preview, publish or discard an edit."""
-    entry, form = await _open(visit)
+    entry, form = await _entry_and_form(visit)
 
     async def publish(options: Mapping[str, JsonValue]) -> str:
         await edit(visit.peer, Edit.parse([{**options, "id": entry.key}]))
         return path_of_post(entry.key)
 
-    sent = await form.send(publish, path_of_post(entry.key))
-    return sent if isinstance(sent, Moved) else await _show_form(form, sent)
+    # A redirect if the edit was published or discarded; otherwise the form to show again.
+    outcome = await form.send(publish, path_of_post(entry.key))
+    return outcome if isinstance(outcome, Moved) else await _show_form(form, outcome)
 
 
 async def save_edit(visit: Visit) -> Answer:
-    """Save the form as a draft."""
-    _entry, form = await _open(visit)
+    """Save the form as a draft. The page's script calls this while somebody types."""
+    _entry, form = await _entry_and_form(visit)
     return form.save()
 
 
@@ -73,16 +81,17 @@ async def show_deleting(visit: Visit) -> Answer:
 
 async def send_deletion(visit: Visit) -> Answer:
     """Delete a message, and the drafts of its edits."""
-    entry, form = await _open(visit)
+    entry, form = await _entry_and_form(visit)
     await delete(visit.peer, Delete(entry.key))
-    for word in form.drafts():
-        form.drop(word)
+    for form_id in form.drafts():
+        form.drop(form_id)
     return Moved(path_of_post(entry.key))
 
 
 async def show_history(visit: Visit) -> Answer:
-    """Show the versions of a post."""
-    entry, before = await find_entry(visit.peer, message_at(visit)), query_number(visit, "before")
+    """Show a page of the versions of a post, newest first; ``?before`` is the cursor."""
+    entry = await find_entry(visit.peer, message_at(visit))
+    before = query_number(visit, "before")
     data = {
         "entry": entry,
         "before": before,
@@ -92,16 +101,21 @@ async def show_history(visit: Visit) -> Answer:
     return Shown("social/revising/history.html", data)
 
 
-async def _open(visit: Visit) -> tuple[Entry, TextForm]:
+async def _entry_and_form(visit: Visit) -> tuple[Entry, TextForm]:
+    """Return the message in the path, and the form for editing it.
+
+    The form starts with the present text, with ``@Name`` for its mentions where that is
+    unambiguous.
+    """
     entry = await find_entry(visit.peer, message_at(visit))
     purpose = f"edit-{segment_of(entry.key)}"
     text = await as_typed(visit.peer, entry.text)
     return entry, TextForm(visit, purpose, {"text": text}, entry.is_private)
 
 
-async def _show_form(form: TextForm, typed: FormState) -> Shown:
-    data = await form.shown(typed) | {"path": f"/message/{form.visit.path['message']}/edit"}
-    return Shown("social/revising/edit.html", data, 400 if typed.error else 200)
+async def _show_form(form: TextForm, state: FormState) -> Shown:
+    data = await form.shown(state) | {"path": f"/message/{form.visit.path['message']}/edit"}
+    return Shown("social/revising/edit.html", data, 400 if state.error else 200)
 
 
 REVISING_PAGES = (

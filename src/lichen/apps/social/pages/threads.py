@@ -1,4 +1,17 @@
-"""The pages for reading: Home, threads, channels and single messages."""
+"""The pages for reading: Home, threads, channels and single messages.
+
+``queries/`` reads the data for the owner's *network*, which says whom they follow and what they
+hide. ``?hidden`` shows the hidden messages too, each with its *cause*, such as a mute. Lists show
+each thread as a *card*, and ``?before`` is their cursor. That cursor, and any number that ends in
+``_no``, is a position in this peer's log. A *face* is the name and picture of a person.
+
+Home also has *parts*, sections that other apps supply. It leaves out *requests*: posts that
+strangers address to the owner unasked, which have a page of their own. A script that asks for a
+page as JSON, its *twin*, gets no parts.
+
+The ``watch_`` functions are queries that an open page repeats when the log has grown. One returns
+either a ``version``, at whose change the page reloads that section, or a ``text`` to show.
+"""
 
 import asyncio
 from collections.abc import Callable, Iterable
@@ -37,6 +50,7 @@ from lichen.text.references import channel_meant
 from lichen.words import N_
 
 WELCOMED = "welcomed"
+"""The note, a value stored on this machine, that says that the welcome is over."""
 REQUEST_PAGES_MAX = 30
 """The most pages of nothing but requests that Home skips at once."""
 UNCHECKED_ASKED_MAX = 300
@@ -45,23 +59,26 @@ UNCHECKED_ASKED_MAX = 300
 
 async def show_home(visit: Visit) -> Answer:
     """Show the sections of other apps, then the threads of the owner's network and channels."""
-    store = visit.peer
+    peer = visit.peer
     own = visit.peer.id
-    if not (store.host or store.note(WELCOMED) or store.log.received(own)):
+    # Somebody new is welcomed first, unless a host runs their peer or they have published.
+    if not (peer.host or peer.note(WELCOMED) or peer.log.received(own)):
         return Moved("/welcome")
     if not visit.has_public_network:
         return await show_private_home(visit)
     await visit.peer.folded()
     show = _filter_in(visit)
     near = visit.peer.neighbours()
-    network, suggested = await asyncio.to_thread(timeline.network_with_suggestions, store, own)
-    named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
+    network, suggested = await asyncio.to_thread(timeline.network_with_suggestions, peer, own)
+    # ``near`` are the connected peers. A suggested person is shown with two of their followers.
+    feeds = {
+        *near,
+        *(feed for suggestion in suggested for feed in (suggestion.feed, *suggestion.by[:2])),
+    }
     is_top = show == ALL and query_number(visit, "before") is None
     parts = await home_parts(visit) if is_top else []
     data = {
-        **await _cards(
-            visit, network, partial(_home_page, store, show), {*named, *faces_in(parts)}
-        ),
+        **await _cards(visit, network, partial(_home_page, peer, show), {*feeds, *faces_in(parts)}),
         "show": show,
         "suggested": suggested,
         "has_people": bool(network.follows),
@@ -77,8 +94,9 @@ async def show_home(visit: Visit) -> Answer:
         }
     # Only a Home with neither circles nor people offers the ways into a circle.
     invitations = [] if parts or network.follows else await visit.peer.nearby_invitations()
-    offered = {"invitations": invitations}
-    return Shown("social/home.html", data, is_private=bool(parts), template_only=offered)
+    template_only = {"invitations": invitations}
+    # Parts may show private text, which browsers must not cache.
+    return Shown("social/home.html", data, is_private=bool(parts), template_only=template_only)
 
 
 def _version_of(parts: Iterable[Shown]) -> str:
@@ -86,15 +104,22 @@ def _version_of(parts: Iterable[Shown]) -> str:
 
 
 def _home_page(peer: Peer, show: str, before: int | None, network: SocialNetwork) -> cards.Timeline:
-    """Return the first page of Home that has more than requests."""
+    """Return the first page of Home that has more than requests, without its requests.
+
+    It is empty if ``REQUEST_PAGES_MAX`` pages have nothing else.
+    """
     newest_no = 0
     for _ in range(REQUEST_PAGES_MAX):
         page = timeline.home_page(peer, peer.id, before=before, network=network, show=show)
-        newest_no, before = newest_no or page.newest_no, page.older_before
-        kept = tuple(filter(None, (cards.without_requests(each, peer) for each in page.cards)))
-        if kept or not page.cards or before is None:
+        # New threads are counted from the first page that was read, even if that is skipped.
+        newest_no = newest_no or page.newest_no
+        before = page.older_before
+        shown_cards = tuple(
+            filter(None, (cards.without_requests(card, peer) for card in page.cards))
+        )
+        if shown_cards or not page.cards or before is None:
             break
-    return cards.Timeline(kept, before, newest_no)
+    return cards.Timeline(shown_cards, before, newest_no)
 
 
 def _filter_in(visit: Visit) -> str:
@@ -104,11 +129,15 @@ def _filter_in(visit: Visit) -> str:
 async def _cards(
     visit: Visit, network: SocialNetwork, read: Callable[..., cards.Timeline], named: set[FeedId]
 ) -> dict[str, object]:
-    """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes."""
+    """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes.
+
+    ``read`` returns the page, which is then cut to a size that suits a browser. ``named`` are
+    further people whose faces the template needs.
+    """
     before = query_number(visit, "before")
     shows_hidden = "hidden" in visit.query
-    seen = network.showing_all() if shows_hidden else network
-    page = cards.fitted(await asyncio.to_thread(read, before=before, network=seen))
+    query_network = network.showing_all() if shows_hidden else network
+    page = cards.fitted(await asyncio.to_thread(read, before=before, network=query_network))
     causes = cards.causes_on(network, page) if shows_hidden else {}
     return {
         "page": page,
@@ -125,20 +154,25 @@ async def _cards(
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
-    """Return a label for what has changed on Home; null if nothing has. Nothing moves unasked."""
-    seen = visit.query.get("parts")
-    if seen and seen != _version_of(await home_parts(visit)):
+    """Return a label for what has changed on Home; null if nothing has.
+
+    The label is a link that reloads the page, so that nothing moves while somebody reads.
+    """
+    shown_version = visit.query.get("parts")
+    if shown_version and shown_version != _version_of(await home_parts(visit)):
         return {"text": visit.words.gettext("Show what is new")}
-    return _new_words(visit, await _count_fresh(visit), timeline.FRESH_MAX)
+    return _new_count_label(visit, await _count_fresh(visit), timeline.FRESH_MAX)
 
 
 async def watch_home(visit: Visit) -> JsonValue:
     """Return a version that changes when an empty Home has something to show."""
-    version, count = _version_of(await home_parts(visit)), await _count_fresh(visit)
+    version = _version_of(await home_parts(visit))
+    count = await _count_fresh(visit)
     return {"version": f"{version}+{count}" if count else version}
 
 
 async def _count_fresh(visit: Visit) -> int:
+    """Return how many threads of Home have had a post by others since the position ``?after``."""
     after = query_number(visit, "after") or 0
     peer = visit.peer
     show = _filter_in(visit)
@@ -158,44 +192,46 @@ async def watch_replies(visit: Visit) -> JsonValue:
     thread = visit.query.get("thread", "")
     if not is_msg_id(thread):
         return None
-    store = visit.peer
+    peer = visit.peer
     own = visit.peer.id
-    count = await asyncio.to_thread(threads.count_replies_after, store, own, MsgId(thread), after)
-    return _new_words(visit, count, threads.FRESH_MAX)
+    count = await asyncio.to_thread(threads.count_replies_after, peer, own, MsgId(thread), after)
+    return _new_count_label(visit, count, threads.FRESH_MAX)
 
 
 async def watch_unchecked(visit: Visit) -> JsonValue:
     """Return the outcome for messages with unverified signatures, each given as ``NUMBER:ID``.
 
-    The outcome is null if the signature is valid, and a label if the message was removed. Pending
-    messages are left out. The ``received_no`` is needed because a removed message may have arrived
-    again under the same id.
+    A message can be shown before its signature is verified in the background, and is removed if
+    that fails. The outcome is null if the signature is valid, and a label if the message was
+    removed. Pending messages are left out. The number, a position in the log, is needed because a
+    removed message may have arrived again under the same id.
     """
-    asked = visit.query.get("of", "").split(",")[:UNCHECKED_ASKED_MAX]
-    return await asyncio.to_thread(_settled, visit, asked)
+    watched = visit.query.get("of", "").split(",")[:UNCHECKED_ASKED_MAX]
+    return await asyncio.to_thread(_verification_outcomes, visit, watched)
 
 
-def _settled(visit: Visit, asked: list[str]) -> dict[str, JsonValue]:
+def _verification_outcomes(visit: Visit, watched: list[str]) -> dict[str, JsonValue]:
     log = visit.peer.log
     words = visit.words
     outcomes: dict[str, JsonValue] = {}
-    for shown in asked:
-        number, _, segment = shown.partition(":")
+    for watched_id in watched:
+        number, _, segment = watched_id.partition(":")
         try:
             stored = log.get(message_of(segment))
         except ValueError:
             continue
         if stored is None or str(stored.received_no) != number:
-            outcomes[shown] = {
+            outcomes[watched_id] = {
                 "text": words.gettext("removed"),
                 "title": words.gettext("The author did not sign this, so it was removed."),
             }
         elif log.is_checked(stored):
-            outcomes[shown] = None
+            outcomes[watched_id] = None
     return outcomes
 
 
-def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
+def _new_count_label(visit: Visit, count: int, count_max: int) -> JsonValue:
+    """Return the label "3 new", or null for none. Counting has stopped at ``count_max``."""
     if count == 0:
         return None
     words = visit.words
@@ -205,13 +241,18 @@ def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
 
 
 async def show_thread(visit: Visit) -> Answer:
-    """Show a thread in causal order, starting at the read mark."""
+    """Show a part of the thread of any message, in causal order, and mark the thread as read.
+
+    ``?after`` is the position in the thread at which the part begins, and ``?since`` a position in
+    the log after which replies are new. With ``?side``, a reply is the root of its own side thread.
+    """
     peer = visit.peer
     own = visit.peer.id
     key = message_at(visit)
+    # A private message is shown by the app that has its chat, if there is one.
     if opened := peer.private.get(key):
-        if private := await peer.private.path_of(key):
-            return Moved(private)
+        if private_path := await peer.private.path_of(key):
+            return Moved(private_path)
         _refuse_repository(opened)
     await visit.peer.folded()
     page = await asyncio.to_thread(
@@ -229,7 +270,7 @@ async def show_thread(visit: Visit) -> Answer:
     items: list[Item] = [page.root, *page.items]
     feeds = {feed for item in items if isinstance(item, Entry) for feed in cards.named_in(item)}
     feeds.update(feed for item in items if isinstance(item, Hidden) for feed in item.feeds)
-    feeds.update(each.feed for each in page.participants)
+    feeds.update(participant.feed for participant in page.participants)
     causes = causes_of(network_of(peer, own), items) if "hidden" in visit.query else {}
     feeds |= named_by([*causes.values(), *page.causes.values()])
     composer = composer_of(visit, page.thread)
@@ -247,6 +288,7 @@ async def show_thread(visit: Visit) -> Answer:
             "shows_hidden": "hidden" in visit.query,
         },
     )
+    # The read mark is a single position, so it would also cover unread replies in later parts.
     if not page.has_unread_later:
         peer.mark_read(page.thread, page.newest_no)
     return answer
@@ -297,7 +339,10 @@ async def show_channels(visit: Visit, error: ApiError | None = None) -> Answer:
 
 
 async def choose_channel(visit: Visit) -> Answer:
-    """Subscribe to a channel, or unsubscribe."""
+    """Subscribe to a channel, or unsubscribe if the field ``subscribed`` is empty.
+
+    With ``?stay``, return to that channel instead of the list.
+    """
     form = {**visit.query, **visit.form}
     request = Subscribe(form.get("channel", ""), bool(form.get("subscribed", True)))
     await subscribe(visit.peer, request)
@@ -322,6 +367,7 @@ async def show_message(visit: Visit) -> Answer:
         {
             "stored": stored,
             "cause": cause,
+            # A stranger's JSON can have lone surrogates, which UTF-8 cannot encode.
             "text": text.encode("utf-8", "backslashreplace").decode(),
             "faces": await visit.peer.faces(
                 [*cards.named_in(entry), *(cause.named if cause else ())]

@@ -1,7 +1,19 @@
 """Tips on Home: what is left to set up, one thing at a time and only once it matters.
 
-Whether something is done is read from the peer. Only dismissals and their times are stored.
-Without the public network, notifications are offered first, and no tip leads to that network.
+The welcome has only two screens, and whatever can wait is offered here. ``tip_notices`` is the
+app's hook for Home's notices. Whether something is done is read from the peer. Dismissals and times
+are stored in *notes*, small values on this machine:
+
+    tip-NAME         the tip was dismissed for good
+    tip-later-NAME   when it was put off
+
+Which tips apply depends on who asks. A paired *device*, such as a phone, gets only ``ON_DEVICES``.
+A *hosted* member, whose peer runs on somebody else's computer, gets those of ``_hosted_tip``.
+With the setting "Public network" off, notifications are offered first, and no tip leads to that
+network. While the peer is *guarded*, as after a restore, publishing is blocked.
+
+The *recovery words* spell the owner's secret key. A *beep* is a broadcast on the local network that
+only the computers of the owner's private circles recognise.
 """
 
 import asyncio
@@ -17,8 +29,9 @@ from lichen.sdk.web import Answer, Button, Moved, Notice, Urgency, Visit, read_e
 from lichen.words import N_
 
 HELD_LINK = "held-link"
-"""The note with a link that was opened before the welcome."""
+"""The note with an invite link that was opened before the welcome; see ``welcome.py``."""
 DISMISSED_AT = "tip-dismissed-at"
+"""The note with the time at which any tip was last dismissed or put off."""
 PAUSE_S = 20 * 3600
 """After a dismissal, the next tip waits until about the next day."""
 LATER_S = 7 * 86_400
@@ -26,14 +39,18 @@ LATER_S = 7 * 86_400
 FIRST_AT = "tip-first-at"
 """The note with the time at which notifications were first offered. They lead for ``PAUSE_S``."""
 _SELF_SIGNED = re.compile(r"\.local$|^[\d.]+$|:")
-"""The host names of Lichen's own certificates, with which browsers refuse Web Push."""
+"""The host names of Lichen's own certificates, with which browsers refuse Web Push.
+
+These are ``.local`` names, and IPv4 and IPv6 addresses.
+"""
 NEWEST = LogPage(limit=20)
-"""Somebody with this many messages has something to lose, whatever their types."""
+"""The owner's messages that are examined. Whoever has this many has something to lose."""
 SETUP_TYPES = frozenset({"about", "contact", "pub"})
+"""The types of messages that setting up publishes: a profile, follows, and joining a pub."""
 
 
 class Tip(msgspec.Struct, frozen=True):
-    """A sentence that links to the page where it is done."""
+    """A sentence that links to the page where it is done. ``{own}`` in a path is the owner's id."""
 
     name: str
     icon: str
@@ -78,6 +95,7 @@ TIPS = {
     for tip in (LINK, WORDS, HOSTED_WORDS, MEET, NAME, START, PHONE, MENU, PICTURE, NOTIFY)
 }
 ON_DEVICES = (LINK, HOSTED_WORDS, NAME, PICTURE, NOTIFY)
+"""The tips that a paired device may get."""
 PUBLIC = (MEET, NAME, PICTURE)
 """These lead to public messages."""
 NOT_ON_ANDROID = (PHONE, MENU, NOTIFY)
@@ -97,6 +115,8 @@ async def tip_notices(visit: Visit) -> list[Notice]:
         return [_beeps_question()]
     label = N_("Dismiss") if tip.can_end else N_("Later")
     is_in_browser = tip.name == NOTIFY.name and not visit.device
+    # Only the browser knows whether its notifications are on. Its script shows the tip in these
+    # states.
     browser_states = "off" if visit.has_public_network else "off unable denied"
     notice = Notice(
         "tip",
@@ -114,6 +134,8 @@ async def tip_notices(visit: Visit) -> list[Notice]:
 
 
 def _beeps_question() -> Notice:
+    """Return the question whether this computer may beep. Either answer sets the LAN mode."""
+
     def answer(label: str, choice: str) -> Button:
         return Button(label, "/network/lan", (("lan", choice), ("back", "/")))
 
@@ -130,10 +152,12 @@ def _beeps_question() -> Notice:
 
 async def next_tip(visit: Visit) -> Tip | None:
     """Return the tip for Home, if one is due."""
+    # A script that asks for the page as JSON gets no tip.
     if visit.is_twin:
         return None
     status = visit.peer.status()
-    # Also while the guard is up: the circle's computers can bring the own feed back.
+    # The owner has not been asked about beeps yet. Ask even while guarded, because the circle's
+    # computers can bring the owner's feed back.
     if status.is_hidden_by_default and await _has_private_circle(visit):
         return BEEPS
     if status.is_guarded:
@@ -153,25 +177,34 @@ async def next_tip(visit: Visit) -> Tip | None:
         needless |= dict.fromkeys(NOT_ON_ANDROID, True)
     if not visit.has_public_network:
         needless |= dict.fromkeys(PUBLIC, True)
-    wanted = {tip for tip in TIPS.values() if not needless.get(tip) and _may_show(visit, tip)}
-    is_first = NOTIFY in wanted and not (visit.has_public_network or visit.peer.note(HELD_LINK))
+    eligible = {tip for tip in TIPS.values() if not needless.get(tip) and _may_show(visit, tip)}
+    is_first = NOTIFY in eligible and not (visit.has_public_network or visit.peer.note(HELD_LINK))
     if is_first and _is_first_day(visit):
         return NOTIFY
-    due = (tip for tip in _due(visit.peer) if tip in wanted)
-    tip = await asyncio.to_thread(lambda: next(due, None)) if wanted else None
+    # The generator blocks, so it is advanced in a thread, and only as far as the first eligible
+    # tip.
+    due = (tip for tip in _due(visit.peer) if tip in eligible)
+    tip = await asyncio.to_thread(lambda: next(due, None)) if eligible else None
     return tip and msgspec.structs.replace(tip, path=tip.path.format(own=segment_of(visit.peer.id)))
 
 
 async def _has_private_circle(visit: Visit) -> bool:
-    """Return whether the owner is in a private circle. Only their computer is asked about it."""
+    """Return whether the owner is in a private circle.
+
+    False for a paired device, since the question about beeps is asked only on the computer.
+    """
     if visit.device:
         return False
     return any(circle.group for circle in await asyncio.to_thread(visit.peer.circles.joined))
 
 
 def _hosted_tip(visit: Visit, *, has_checked_words: bool) -> Tip | None:
-    """Let the words wait a day, since the host can sign in a member who loses the phone."""
-    # At a Wi-Fi address, words sign nobody in and browsers refuse notifications.
+    """Return a hosted member's tip: the recovery words, or else notifications.
+
+    Where notifications can be offered, the words wait a day, since the host can sign in a member
+    who loses the phone.
+    """
+    # At the host's Wi-Fi address, recovery words sign nobody in and browsers refuse notifications.
     if _is_self_signed(visit):
         return None
     is_early = _has_push(visit) and _is_first_day(visit)
@@ -189,22 +222,28 @@ def _has_push(visit: Visit) -> bool:
 
 
 def _can_subscribe(visit: Visit) -> bool:
-    """Return whether notifications are off. If they have stopped, Home has a notice instead."""
+    """Return whether this device could have notifications, and has no subscription.
+
+    If those of a subscribed device have stopped, Home has a notice instead.
+    """
     return visit.device_id not in visit.peer.push.subscriptions() and _has_push(visit)
 
 
 def _is_first_day(visit: Visit) -> bool:
+    """Return whether notifications still lead. The first call starts that period."""
     if visit.peer.note(FIRST_AT) is None:
         visit.peer.set_note(FIRST_AT, visit.now)
     return _is_within(visit, FIRST_AT, PAUSE_S)
 
 
 def _is_within(visit: Visit, note: str, span_s: float) -> bool:
+    """Return whether the time in a note is less than ``span_s`` from now, in either direction."""
     at_s = visit.peer.note(note)
     return isinstance(at_s, int | float) and abs(visit.now - at_s) < span_s
 
 
 def _may_show(visit: Visit, tip: Tip) -> bool:
+    """Return whether a tip suits the device, and is not dismissed, put off or in a pause."""
     if visit.peer.note(f"tip-{tip.name}") or (visit.device and tip not in ON_DEVICES):
         return False
     if _is_within(visit, f"tip-later-{tip.name}", LATER_S):
@@ -213,11 +252,12 @@ def _may_show(visit: Visit, tip: Tip) -> bool:
 
 
 def _due(peer: Peer) -> Iterator[Tip]:
-    """Yield the tips whose time has come, the most important first. Blocks."""
+    """Yield the tips whose time has come, the most important first. Run it in a thread."""
     if peer.note(HELD_LINK):
         yield LINK
     if _has_something_to_keep(peer):
         yield WORDS
+    # The other tips wait until the owner has met somebody.
     if not (network_of(peer, peer.id).follows or peer.circles.joined()):
         yield MEET
         return
@@ -251,6 +291,7 @@ async def dismiss_tip(visit: Visit) -> Answer:
     if "later" in visit.form or not tip.can_end:
         visit.peer.set_note(f"tip-later-{tip.name}", visit.now)
     elif tip is LINK:
+        # Forget only this link, so that the tip can appear for another.
         visit.peer.set_note(HELD_LINK, None)
     else:
         visit.peer.set_note(f"tip-{tip.name}", True)

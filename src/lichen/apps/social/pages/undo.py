@@ -1,4 +1,16 @@
-"""The pages of a held post: undo it, publish it now, or see its outcome."""
+"""The pages of a held post: undo it, publish it now, or see its outcome.
+
+A signed post cannot be taken back, so the composer calls ``hold_post``, and the peer signs only
+after the owner's time to undo. The timer is a ``Hold`` (``holds.py``), which exists only in memory.
+The text is meanwhile a draft with the mark ``drafts.HELD``. One token, ``word`` in fields and
+paths, names both. So the state of a post follows from the two:
+
+    waiting     the hold is pending
+    published   the hold has signed it, or the marked draft's text is in the owner's feed
+    failed      a marked draft is left: signing failed, or the peer was restarted
+    undone      the draft is left without its mark, as an ordinary draft
+    unknown     there is no draft, and no hold that is pending or has signed
+"""
 
 import math
 from contextlib import suppress
@@ -19,19 +31,21 @@ WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
 
 
 class Held(msgspec.Struct, frozen=True):
-    """The state of a held post, for display. ``path`` leads to the post or to its draft.
-
-    A post that ``failed`` without a ``fault`` was held before the peer restarted.
-    """
+    """The state of a held post, for display."""
 
     word: str
+    """The token of the hold and its draft."""
     state: Literal["waiting", "published", "failed", "undone", "unknown"]
     path: str = ""
+    """Leads to the published post, or to the draft of one that has failed or was undone."""
     draft: drafts.Draft | None = None
     fault: ApiError | None = None
+    """Why signing failed. A post that ``failed`` without it was held before a restart."""
     left_s: int = 0
     due: str = ""
+    """The time of day at which a waiting post will be signed."""
     text: str = ""
+    """The text of a waiting post as it will be signed, with its mentions linked."""
 
 
 def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -> str:
@@ -42,13 +56,14 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
     peer = visit.peer
     text = str(content["text"])
     fingerprint = drafts.fingerprint_of(visit.form, root)
-    if word := drafts.find_held(visit, root):
-        return word
+    if token := drafts.find_held(visit, root):
+        return token
+    # If the owner has to be asked before a form publishes, that must be now and not after the wait.
     peer.public_network.require_consent()
     holds.reserve_hold(peer)
     # Not random: the same form, resubmitted after a restart, takes over the draft that it left.
-    word = digest_of((fingerprint, visit.form.get("once"), visit.form.get("draft")))
-    place = f"{root or drafts.NEW} {word}"
+    token = digest_of((fingerprint, visit.form.get("once"), visit.form.get("draft")))
+    place = f"{root or drafts.NEW} {token}"
     drafts.save(visit, place, {**visit.form, drafts.HELD: str(peer.log.received(peer.id))})
 
     async def sign() -> Stored:
@@ -59,14 +74,14 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
             drafts.drop(visit, place)
         return stored
 
-    holds.holds_of(peer)[word] = holds.Hold(fingerprint, holds.wait_of(peer), sign, text)
-    return word
+    holds.holds_of(peer)[token] = holds.Hold(fingerprint, holds.wait_of(peer), sign, text)
+    return token
 
 
 def held_posts(visit: Visit) -> list[Held]:
     """Return the pending posts, and the failed ones that have not been edited since."""
-    marked = [each for each in drafts.all_drafts(visit) if drafts.HELD in each.fields]
-    return [_held(visit, each.word, each) for each in marked[: holds.PENDING_MAX]]
+    marked = [draft for draft in drafts.all_drafts(visit) if drafts.HELD in draft.fields]
+    return [_state_of(visit, draft.word, draft) for draft in marked[: holds.PENDING_MAX]]
 
 
 def path_of_post(key: MsgId) -> str:
@@ -74,39 +89,44 @@ def path_of_post(key: MsgId) -> str:
     return f"/thread/{segment_of(key)}#m-{segment_of(key)}"
 
 
-def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
-    hold = holds.holds_of(visit.peer).get(word)
+def _state_of(visit: Visit, token: str, draft: drafts.Draft | None) -> Held:
+    """Return the state of the post with a token. The draft of a published one is deleted."""
+    hold = holds.holds_of(visit.peer).get(token)
     if hold is not None and hold.stored is not None:
-        return Held(word, "published", path_of_post(hold.stored.key))
+        return Held(token, "published", path_of_post(hold.stored.key))
     if hold is not None and hold.is_pending:
         due = moment_at(hold.due_s).strftime("%H:%M:%S")
         return Held(
-            word, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due, text=hold.text
+            token, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due, text=hold.text
         )
     if draft is None:
-        return Held(word, "unknown")
+        return Held(token, "unknown")
     if drafts.HELD not in draft.fields:
-        return Held(word, "undone", draft.path, draft)
-    # The peer may have been killed between signing and dropping the draft.
-    sent = msgspec.structs.replace(visit, form={**draft.fields, "since": draft.fields[drafts.HELD]})
-    if key := drafts.find_published(
-        sent, MsgId(draft.purpose) if is_msg_id(draft.purpose) else None
-    ):
+        return Held(token, "undone", draft.path, draft)
+    # The peer may have been killed between signing and dropping the draft. The value of the mark
+    # is the owner's sequence when the post was held, after which it is looked for.
+    as_form = {**draft.fields, "since": draft.fields[drafts.HELD]}
+    root = MsgId(draft.purpose) if is_msg_id(draft.purpose) else None
+    if key := drafts.find_published(msgspec.structs.replace(visit, form=as_form), root):
         with suppress(StoreError):
             drafts.drop(visit, draft.place)
-        return Held(word, "published", path_of_post(key))
-    return Held(word, "failed", draft.path, draft, hold.error if hold else None)
+        return Held(token, "published", path_of_post(key))
+    return Held(token, "failed", draft.path, draft, hold.error if hold else None)
 
 
-def _held_at(visit: Visit) -> Held:
-    word = visit.path["word"]
-    draft = next((each for each in drafts.all_drafts(visit) if each.word == word), None)
-    return _held(visit, word, draft)
+def _state_in_path(visit: Visit) -> Held:
+    token = visit.path["word"]
+    draft = next((draft for draft in drafts.all_drafts(visit) if draft.word == token), None)
+    return _state_of(visit, token, draft)
 
 
 async def show_held(visit: Visit) -> Answer:
-    """Show a held post. Once it is published, redirect to it, except with ``?stay``."""
-    held = _held_at(visit)
+    """Show a held post. Once it is published, redirect to it, with two exceptions.
+
+    ``?stay`` is sent by the script that polls for the outcome. ``?late`` says that Undo came too
+    late.
+    """
+    held = _state_in_path(visit)
     if held.state == "published" and not {"stay", "late"} & visit.query.keys():
         return Moved(held.path)
     data = {"held": held, "is_late": "late" in visit.query}
@@ -114,17 +134,19 @@ async def show_held(visit: Visit) -> Answer:
 
 
 async def settle_held(visit: Visit) -> Answer:
-    """With ``act=now``, publish a held post at once; otherwise return to its draft."""
+    """With ``act=now``, publish a held post at once; otherwise undo it and go to its draft."""
     is_now = visit.form.get("act") == "now"
     if hold := holds.holds_of(visit.peer).get(visit.path["word"]):
         await (hold.hurry() if is_now else hold.stop())
-    held = _held_at(visit)
+    held = _state_in_path(visit)
     if held.state == "unknown":
         return await show_held(visit)
     if is_now:
         return Moved(f"/write/held/{held.word}")
+    # The post was signed before it could be stopped.
     if held.draft is None:
         return Moved(f"/write/held/{held.word}?late")
+    # Without the mark, it is an ordinary draft. ``?undone`` makes the composer say so.
     with suppress(StoreError):
         drafts.save(visit, held.draft.place, {**held.draft.fields, drafts.HELD: ""})
     return Moved(held.path.replace("?", "?undone&"))
