@@ -324,8 +324,8 @@ class UsedName(msgspec.Struct, frozen=True):
     name: str
     source: str
     """The rule by which it ranks: ``private`` or ``mine`` (the owner gave it, in private or in
-    public), ``circle`` (several people whom the owner follows), ``owner`` (the subject chose it) or
-    ``others``.
+    public), ``circle`` (several people whom the owner follows), ``owner`` (the named person, or the
+    author of the named message) or ``others``.
     """
     count: int
     by: list[FeedId]

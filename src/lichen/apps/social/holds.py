@@ -20,13 +20,16 @@ from lichen.sdk import ApiError, Peer, Stored, StoreError, log
 from lichen.words import N_
 
 WAIT_NOTE = "undo_s"
-"""The name of the note, a value stored on this machine, with the owner's time to undo."""
+"""The name of the note (a value stored on this machine) that has the owner's time to undo."""
 WAIT_S = 10
 """The time to undo if the owner has chosen none."""
 WAIT_S_MAX = 300
 """Long enough to reread the longest post."""
 PENDING_MAX = 20
-"""The most pending posts. The store evicts the oldest drafts, and each post takes some."""
+"""The most pending posts.
+
+Each is also saved as a draft, and a store with too many drafts evicts the oldest.
+"""
 SETTLED_MAX = 100
 """The number of finished holds retained for pages that still show them."""
 

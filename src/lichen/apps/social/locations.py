@@ -56,7 +56,8 @@ def _locate_private(peer: Peer, key: MsgId) -> Location:
         raise ApiError("not-found", N_("{id} is no private message that you can read.", id=key))
     entry = read_entry(opened.stored, opened.content)
     post_result = None
-    # ``is_revealed`` keeps the text of a post that is hidden in its group.
+    # ``is_revealed`` keeps the text of a post that a circle's steward has hidden. The result's
+    # ``hiddenBy`` documents this exception.
     if entry.author not in blocked(peer) and (
         post := PrivatePost.read(peer, opened, is_revealed=True)
     ):

@@ -72,7 +72,10 @@ async def list_moves(peer: Peer, request: ListMoves) -> list[Succession]:
 
 
 def _concerning_owner(peer: Peer) -> list[Succession]:
-    """Return the claims to the ids that the owner has, knows, blocks, mutes or has seen move."""
+    """Return the claims to the owner's ids, and to those that they know, block or mute.
+
+    Ids whose successor the owner has accepted are included too.
+    """
     network = network_of(peer, peer.id)
     old_ids = {*network.mine, *network.blocks, *network.choices.people, *network.successors}
     # A member whose key the steward has replaced is no longer among the known people.
@@ -249,7 +252,8 @@ def _activity_items(peer: Peer) -> list[ActivityItem]:
             # The owner's present or earlier key has signed the claim, so it may have been stolen.
             is_alarm = move.tie in {"own", "earlier"} and claim.is_signed
             # Anybody can claim anything, so a stranger's claim is otherwise not reported.
-            # ``is_near``: the owner, or somebody whom they follow, follows or accepts the new id.
+            # ``is_near``: the new id is not hidden, and the owner or one of their follows accepts
+            # or follows it. A follow by the old id does not count.
             is_due = claim.state == "open" and (claim.is_near or claim.new in known or is_alarm)
             is_new = claim.new != peer.id and claim.new not in items
             if is_due and is_new and claim.key and (stored := peer.log.get(claim.key)):

@@ -80,7 +80,7 @@ async def edit(peer: Peer, request: Edit) -> Published:
         is_already = linked.text == entry.text
         result = await publish(peer, content, request, is_already=is_already, copy=copy)
     if result.message:
-        # Push the files that the new text links to other peers.
+        # Push the new text's files to other peers.
         linked.share(peer)
     if result.message or result.already:
         return result

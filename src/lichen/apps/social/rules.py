@@ -1,9 +1,10 @@
 """Pure rules for the order and heads of a thread.
 
 Order and heads are those of ssb-sort, the JavaScript clients' library. The *causes* of a message
-are the messages of the thread that it links to. It comes after all of them, directly or indirectly,
+are the messages of the thread that it links to. It comes after its causes, and so after theirs,
 whatever the authors' clocks say. Ties are broken by time of receipt, then by claimed time, then by
-descending key. The *heads* are what a new reply links to, so that it comes after everything.
+descending key. The *heads* are the messages that no other links to. A new reply links to them, so
+that it comes after everything.
 
 The imports that are marked as released are unused here. They stay because released versions offered
 these names in this module.

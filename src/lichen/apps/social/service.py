@@ -1,7 +1,7 @@
 """Methods for threads, votes and contacts, and the table of the most used ``social.`` methods.
 
 Each function answers the request class in its annotation; ``api.py`` describes them for users.
-Pages call the public functions directly, and then take the request's ``LOCK`` themselves.
+A page that calls a function directly must hold the request's ``LOCK`` itself.
 
 A *vote* is a like: the value 1 with an optional emoji or word, its *expression*, or 0 to withdraw
 it. A *contact* message follows or blocks a feed, in public or encrypted to the owner alone. The
@@ -92,8 +92,8 @@ async def _timeline(peer: Peer, request: api.ReadTimeline) -> AsyncIterator[Enco
     await folded(peer)
     last_no = peer.log.last_no
     if request.lt is not None:
-        # ``last_no_at`` includes the given time, but ``lt`` excludes it; hence the next lower
-        # float.
+        # ``last_no_at`` includes the given time, but ``lt`` excludes it, so the next lower
+        # float is used.
         last_no = peer.log.last_no_at(math.nextafter(request.lt, -math.inf))
     hidden = network_of(peer, peer.id).hidden
     roots = (root for root in threads.newest_roots(peer, last_no) if root.author not in hidden)

@@ -283,6 +283,7 @@ async def write(visit: Visit) -> Answer:
         return await _show_composer(visit, _save_submitted(visit), error=error)
     peer = visit.peer
     own = visit.peer.id
+    # Names are looked up in the views, which must have the newest messages.
     if "@" in written.text:
         await visit.peer.folded()
     # Apply the writer's answers about names from private circles. ``revealed`` has those that

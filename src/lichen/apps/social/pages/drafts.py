@@ -5,12 +5,13 @@ encrypted, so nothing from a private chat or circle may be saved in one.
 
 A draft's key, its ``place``, is ``PURPOSE TOKEN``. The purpose is ``new`` for a post, the root of a
 thread for a reply, or a person's id for a profile. The token, ``word`` in the code, is random, so
-that two windows never overwrite each other. A program that needs only one draft for each purpose
-omits it. The text is stored at the place itself, and every other field at ``PLACE FIELD``.
+that two windows never overwrite each other; only a held post's is a digest. A program that needs
+only one draft for each purpose omits it. The text is stored at the place itself, and every other
+field at ``PLACE FIELD``.
 
 Two devices may show the same draft. Then the second one to save continues at a new place, so that
-neither text is lost. A draft remembers the form that saved it last at ``PLACE writer``, and a form
-has these hidden fields:
+neither text is lost. A draft remembers the form that saved it last at ``PLACE writer``. The
+composer's form has these hidden fields, and the profile form the first three:
 
     draft   the place that it was rendered with
     was     the version, a digest, of the draft that it was rendered with
@@ -109,6 +110,7 @@ def place_in(visit: Visit, purpose: str) -> str:
     """
     place = visit.form.get("draft", "")
     parts = _match_key(place)
+    # The key is malformed, is for another purpose, or is that of a single field.
     if parts is None or parts[2] != purpose or parts[3]:
         return purpose
     if not (writer := _writer_of(visit.form)):
@@ -217,6 +219,7 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
     own = visit.peer.id
     since = number_in(visit.form, "since")
     last = log.received(own)
+    # The form does not say when it was rendered, or the owner has published nothing since then.
     if since is None or since >= last:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))

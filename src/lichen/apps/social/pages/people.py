@@ -278,7 +278,7 @@ async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     # For another person the form edits the owner's name for them, not their own.
     name = profile.own_name if feed == own else profile.petname
     if feed == own and peer.public_network.is_undecided():
-        # The owner has published nothing yet, so offer the name that they gave in the welcome.
+        # The owner has no public message yet, so offer the name that they gave in the welcome.
         name = profile.face.name
     published = {
         "name": name or "",

@@ -1,18 +1,18 @@
 """The search page: one field for words, names, channels and ids; or for the words of one chat.
 
 ``show_search`` serves ``/search?q=``, and the search of a group or conversation that the path
-names. It redirects if the text is a complete id or a ``#channel``. Otherwise it lists the matching
-messages (``search/`` has the index and the query language), and on the first page the people,
-channels and ids that begin with the text. ``search_typed`` gives the same page to a script at each
-keystroke.
+names. It lists the matching messages; ``search/`` has the index and the query language. Outside a
+chat, it redirects if the text is a complete id or a ``#channel``, and its first page also lists the
+people, channels and ids that begin with the text. The page's script gets the same page from
+``search_typed`` while somebody types. The URL can have these further arguments:
 
     after    the cursor of the next page
     hidden   include what the owner hides
     wait     allow ``WAIT_S_MAX`` for a slow search
 
-A program can ask for the page's data as JSON, its *twin*. It gets the query's plain result: private
-messages only if the query asks for them, no longer words, and no reordering. The keys of that data
-are released, and cannot be renamed.
+A program can ask for the page's data as JSON, its *twin*. It gets the query's plain result:
+private matches are not mixed in with public ones, a word does not also match longer words, and
+titles are not put first. The keys of that data are released, and cannot be renamed.
 
 While the setting "Public network" is off, the owner uses only private circles. The page then finds
 private messages and the members of those circles.
@@ -62,7 +62,7 @@ from lichen.sdk import ChatItem, Peer, StoreError, feeds_named, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
 FOUND_MAX = 50
-"""The most ids of one kind that are listed for a prefix."""
+"""A bound on the ids of one kind for a prefix. ``Peer.ids_with_prefix`` has a lower one."""
 PEOPLE_SHOWN = 8
 """The number of people shown beside the messages; typing more of a name finds the others."""
 OTHER_SIGIL = {"feed": "%", "msg": "@"}
@@ -181,7 +181,7 @@ def _is_query(query: str) -> bool:
 def _may_be_unfinished(typed: str) -> bool:
     """Return whether the last word of a query may be the beginning of a longer one.
 
-    It is not after a space, inside an open quotation, or if it is a complete id.
+    False if a space follows the word, a quotation is still open, or the word is a complete id.
     """
     is_word = _UNFINISHED.search(typed) is not None and typed.count('"') % 2 == 0
     return is_word and not direct_path(typed.rsplit(maxsplit=1)[-1])

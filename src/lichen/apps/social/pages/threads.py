@@ -9,8 +9,8 @@ Home also has *parts*, sections that other apps supply. It leaves out *requests*
 strangers address to the owner unasked, which have a page of their own. A script that asks for a
 page as JSON, its *twin*, gets no parts.
 
-The ``watch_`` functions are queries that an open page repeats when the log has grown. One returns
-either a ``version``, at whose change the page reloads that section, or a ``text`` to show.
+The ``watch_`` functions are queries that an open page repeats when the log has grown. Most
+return either a ``version``, at whose change the page reloads that section, or a ``text`` to show.
 """
 
 import asyncio
@@ -241,10 +241,11 @@ def _new_count_label(visit: Visit, count: int, count_max: int) -> JsonValue:
 
 
 async def show_thread(visit: Visit) -> Answer:
-    """Show a part of the thread of any message, in causal order, and mark the thread as read.
+    """Show a part of the thread of any message, in causal order.
 
     ``?after`` is the position in the thread at which the part begins, and ``?since`` a position in
     the log after which replies are new. With ``?side``, a reply is the root of its own side thread.
+    The thread is marked as read, unless a later part has unread replies.
     """
     peer = visit.peer
     own = visit.peer.id

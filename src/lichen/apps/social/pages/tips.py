@@ -116,7 +116,7 @@ async def tip_notices(visit: Visit) -> list[Notice]:
     label = N_("Dismiss") if tip.can_end else N_("Later")
     is_in_browser = tip.name == NOTIFY.name and not visit.device
     # Only the browser knows whether its notifications are on. Its script shows the tip in these
-    # states.
+    # states: they are off, the browser is unable to show any, or permission was denied.
     browser_states = "off" if visit.has_public_network else "off unable denied"
     notice = Notice(
         "tip",
@@ -156,7 +156,7 @@ async def next_tip(visit: Visit) -> Tip | None:
     if visit.is_twin:
         return None
     status = visit.peer.status()
-    # The owner has not been asked about beeps yet. Ask even while guarded, because the circle's
+    # The owner has not yet chosen whether to beep. Ask even while guarded, because the circle's
     # computers can bring the owner's feed back.
     if status.is_hidden_by_default and await _has_private_circle(visit):
         return BEEPS

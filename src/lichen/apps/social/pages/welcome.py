@@ -58,8 +58,9 @@ async def show_welcome(visit: Visit) -> Answer:
 async def show_name(visit: Visit, error: ApiError | None = None) -> Answer:
     """Ask for a name, unless the owner's messages are still on their way back.
 
-    That is ``is_returning``; a *paused* peer waits for the owner instead. With ``is_unused``, the
-    page also offers to restore an existing identity.
+    That is ``is_returning``. It is false for a *paused* peer, which is guarded because its data
+    folder is a copy or its feed is forked. With ``is_unused``, the page also offers to restore an
+    existing identity.
     """
     peer = visit.peer
     draft = drafts.find_draft(visit, peer.id)
