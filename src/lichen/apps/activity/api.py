@@ -1,4 +1,12 @@
-"""Requests and results of the ``activity.`` methods."""
+"""Requests and results of the ``activity.`` methods, which ``service`` implements.
+
+Activity lists what concerns the *owner*, the person whose peer this is. An *update* is an item that
+another app adds, such as a new question in a circle. What unknown people send unasked is a
+*request*; the base class ``Request`` is unrelated, and stands for a call of a method. A
+``received_no`` is a message's position in this peer's log.
+
+The docstrings of the classes and fields go into the API reference, where names are in camelCase.
+"""
 
 import msgspec
 
@@ -13,7 +21,7 @@ from lichen.words import Words
 LIMIT_MAX = 200
 """The most items in one answer."""
 LEVELS = ("all", "mentions", "off")
-"""Which messages of a chat can notify."""
+"""Which messages of a chat notify: all of them, only mentions and replies, or none."""
 
 
 class Item(Hidden, frozen=True, rename="camel"):
@@ -22,20 +30,22 @@ class Item(Hidden, frozen=True, rename="camel"):
     kind: str
     """``mention``, ``reply``, ``reaction``, ``follow``, ``name``, ``gathering`` or ``update``."""
     key: MsgId
+    """The message that caused the item. For an update, the message that it is about."""
     author: FeedId
     received_no: int
     """Its position in the log, for ``before``. Updates can share one with other items."""
     shown_ms: float = msgspec.field(name="timestamp")
     """Its claimed time, but never later than its receipt."""
     subject: MsgId | None
-    """The post, the gathering or the message that was reacted to."""
+    """The post, the gathering or the message that was reacted to. Null for a follow or a name."""
     thread: MsgId | None
+    """The root of the public thread of a mention, reply or reaction; otherwise null."""
     detail: str
     """The given name, or the reaction unless it is a plain like. For a gathering, what changed:
     ``time``, ``place``, ``time and place`` or ``text``. For an update, its sentence in English,
     with ``{name}`` for the author."""
     text: str
-    """The first words of ``subject``."""
+    """The first words of ``subject``. For an update, the title of what it is about."""
     is_unread: bool
     is_checked: bool
     """Whether its signature has been verified."""
@@ -44,15 +54,17 @@ class Item(Hidden, frozen=True, rename="camel"):
     phrase: Json = None
     """For an update, its sentence in the form that a client can translate."""
     is_private: bool = False
-    """It is an update about something private."""
+    """The item is an update about something private."""
     is_request: bool = False
-    """It comes from somebody unknown, so the pages list it under Requests and not in Activity."""
+    """The item comes from somebody unknown, so the pages list it under Requests and not in
+    Activity.
+    """
     has_dates: bool = False
     """``text`` has dates such as 2031-05-17 10:00-12:00, which a client can translate."""
 
     @property
     def path(self) -> str:
-        """Return the path of the page that shows the subject, or else the author."""
+        """Return the path of an update's page, or else of the subject's, or else the author's."""
         if self.link:
             return self.link
         if self.subject is None:
@@ -73,9 +85,9 @@ class ActivityPage(msgspec.Struct, frozen=True, rename="camel"):
     unread: dict[str, int]
     """The number of unread items of each kind."""
     up_to: int
-    """The value to pass to ``activity.markRead``."""
+    """The ``upTo`` for ``activity.markRead``, so that what arrives later stays unread."""
     up_to_update: int = 0
-    """The same for updates, which can appear without a message."""
+    """The ``upToUpdate`` for ``activity.markRead``: updates can appear without a message."""
 
 
 class ListActivity(Request[ActivityPage]):
@@ -90,7 +102,11 @@ class ListActivity(Request[ActivityPage]):
     """Only items of this kind."""
     unread: bool = False
     limit: int = 30
-    """At most 200. Further items with the ``receivedNo`` of the last one are added."""
+    """At most 200.
+
+    Further items with the ``receivedNo`` of the last one are added, since the next page would skip
+    them.
+    """
     before: int | None = None
     """Continue before this ``receivedNo``."""
 
@@ -127,7 +143,7 @@ class RequestsPage(msgspec.Struct, frozen=True, rename="camel"):
     count: int
     """The number of rows on all pages."""
     up_to: int
-    """The value to pass to ``activity.dismissRequests``."""
+    """The ``upTo`` for ``activity.dismissRequests``, so that what arrives later is still listed."""
 
 
 class ListRequests(Request[RequestsPage]):
@@ -139,7 +155,7 @@ class ListRequests(Request[RequestsPage]):
     before: int | None = None
     """Continue before this ``receivedNo``."""
     dismissed: bool = False
-    """The dismissed rows instead."""
+    """List the dismissed rows instead of the waiting ones."""
 
 
 class OpenRequest(Request[list[Item]]):
@@ -147,6 +163,7 @@ class OpenRequest(Request[list[Item]]):
 
     METHOD = "activity.openRequest"
     id: str
+    """The person's id."""
     limit: int = 30
     """At most 200."""
     before: int | None = None
@@ -168,6 +185,7 @@ class ChosenThread(msgspec.Struct, frozen=True):
 
     thread: MsgId
     state: str
+    """``followed`` or ``muted``."""
     text: str
 
 
@@ -217,21 +235,23 @@ class NotifyChat(Request[ChatLevel]):
     people: list[str] = []
     """Instead of a group: the ids of the others in a conversation."""
     level: str | None = None
-    """``all``, ``mentions`` (and replies) or ``off``."""
+    """``all``, ``mentions`` (and replies) or ``off``. Without it, nothing is changed."""
 
 
 class HookFailure(msgspec.Struct, frozen=True):
-    """How the last run of the hook failed."""
+    """How the last run of the notification command failed."""
 
     code: int | None
     """Its exit code; null if a limit stopped it."""
     errors: str
+    """The beginning of its error output."""
 
 
 class HookStatus(msgspec.Struct, frozen=True):
     """The notification command, and the failure of its last run."""
 
     command: list[str]
+    """The program and its arguments; empty if none is set."""
     failure: HookFailure | None
 
 
@@ -242,4 +262,4 @@ class Hook(Request[HookStatus]):
     command: CommandToRun | None = None
     """The program and its arguments; an empty list removes it."""
     test: bool = False
-    """Run it once."""
+    """Run the program once, with a test notification."""

@@ -1,4 +1,7 @@
-"""The definition of the activity app."""
+"""The definition of the activity app, which lists and notifies of what concerns the owner.
+
+``later`` imports a module on first use, so that the peer starts sooner and uses less memory.
+"""
 
 from lichen.appkit.mentions import MentionsView
 from lichen.sdk import ActivityItem, App, NavItem, Peer, later
@@ -7,7 +10,11 @@ from lichen.words import N_
 _share_items = later("lichen.sdk:share_items")
 
 
-async def _items_of_peer(peer: Peer, now_ms: float) -> list[ActivityItem]:
+async def _shares_and_alerts(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return the items for Activity that come from the peer itself, which is no app.
+
+    They tell of the shares of friends' keys that the owner keeps, and of the peer's own faults.
+    """
     return [*await _share_items(peer, now_ms), *peer.alerts()]
 
 
@@ -21,6 +28,6 @@ APP = App(
     watches=later("lichen.apps.activity.pages:WATCHES"),
     message_part=later("lichen.apps.activity.menu:message_part"),
     work=later("lichen.apps.activity.work:run_outlets"),
-    activity=_items_of_peer,
+    activity=_shares_and_alerts,
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

@@ -1,7 +1,10 @@
 """The hook: a program that the owner has set to run when there is new activity.
 
-No web page can set it. Untrusted text reaches it only as JSON on standard input, never in its
-arguments. A hosted peer has none, whatever a restored backup says: the computer is somebody else's.
+The method ``activity.hook`` sets and tests it, and ``HookOutlet`` runs it in the background. No web
+page can set it. Untrusted text reaches it only as JSON on standard input, never in its arguments. A
+hosted peer has none, whatever a restored backup says: the computer is somebody else's.
+
+The command and its last failure are *notes*: small values that stay on this machine.
 """
 
 import os
@@ -21,7 +24,9 @@ if TYPE_CHECKING:
 
 COMMAND_NOTE = "hook"
 FAILURE_NOTE = "hook-failure"
+"""The note with the exit code and error output of the last run; absent unless that run failed."""
 PLACEHOLDER = "{summary}"
+"""In an argument, this becomes counts such as "2 replies", which contain no untrusted text."""
 NOT_STARTED = 71
 """The exit code that is recorded for a program that cannot be started: EX_OSERR."""
 CPU_S_MAX = 10
@@ -34,12 +39,13 @@ ERROR_CHARACTERS_MAX = 300
 """The stored length of a failed hook's error output."""
 
 _news = later("lichen.apps.activity.news")
+"""Imported on first use, so that a peer without a hook does not load the queries."""
 
 
 def command_of(peer: Peer) -> list[str]:
     """Return the program and its arguments; an empty list if there is no hook."""
-    noted = None if peer.host else peer.note(COMMAND_NOTE)
-    return [str(each) for each in noted] if isinstance(noted, list) else []
+    stored = None if peer.host else peer.note(COMMAND_NOTE)
+    return [str(argument) for argument in stored] if isinstance(stored, list) else []
 
 
 def set_command(peer: Peer, command: Sequence[str]) -> None:
@@ -52,16 +58,16 @@ def set_command(peer: Peer, command: Sequence[str]) -> None:
 
 
 async def try_hook(peer: Peer) -> None:
-    """Run the hook once, without items. Raises ApiError if there is none."""
+    """Run the hook once with a test notification. Raises ApiError if there is no hook."""
     command = command_of(peer)
     if not command:
         raise ApiError("not-found", N_("No notification command is set."))
     text = _words().gettext("Notifications work.")
-    await _run(peer, command, _news.News(0, text, text))
+    await _run(peer, command, _news.News(count=0, summary=text, title=text))
 
 
 class HookOutlet(Outlet):
-    """Runs the hook for new activity."""
+    """Runs the hook for new activity. ``Outlet`` decides when, and what is new."""
 
     def _is_on(self) -> bool:
         return bool(command_of(self._peer))
@@ -72,10 +78,10 @@ class HookOutlet(Outlet):
 
 
 async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
-    """Run the hook and record whether it failed."""
+    """Run the hook and record whether it failed. A failed run is not repeated."""
     try:
         ended = await run_limited(
-            [each.replace(PLACEHOLDER, news.summary) for each in command],
+            [argument.replace(PLACEHOLDER, news.summary) for argument in command],
             data=msgspec.json.encode(news) + b"\n",
             memory_bytes=ADDRESS_BYTES_MAX,
             cpu_s=CPU_S_MAX,
@@ -87,6 +93,7 @@ async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
         code = NOT_STARTED
         errors = str(error)
     failure: JsonValue = None
+    # The code is None if a limit has stopped the program.
     if code != 0:
         log.warning("activity-hook-failed", code=code)
         failure = {"code": code, "errors": clean_line(errors, ERROR_CHARACTERS_MAX)}
@@ -94,8 +101,10 @@ async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
 
 
 def _is_argument(value: str) -> bool:
+    """Return whether a text has no NUL and no lone surrogate, so a program can be given it."""
     return not any(char == "\0" or "\ud800" <= char <= "\udfff" for char in value)
 
 
 def _words() -> Words:
+    """Return the translator for the language of the peer's environment variables."""
     return words_for(language_of_environment(os.environ))

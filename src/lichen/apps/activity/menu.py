@@ -6,7 +6,10 @@ from lichen.sdk.web import Shown, read_entry
 
 
 def message_part(peer: Peer, stored: Stored) -> Shown:
-    """Return the thread of a message, and what the owner chose for it."""
+    """Return the template of the entries, with the message's thread and its state.
+
+    The state is "followed", "muted", or None if the owner has chosen neither.
+    """
     thread = read_entry(stored).place.root or stored.key
     choice = choices_of(peer).get(thread)
     return Shown("activity/message.html", {"thread": thread, "state": choice and choice.state})

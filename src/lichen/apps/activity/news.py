@@ -1,7 +1,14 @@
 """Notifications: everything that arrived since the last one, combined into one.
 
-Requests cause none, not even after their author has become known. A post notifies as far as the
-level of its chat allows, and never both as a post and as an item of Activity.
+``fresh_after`` finds what is new after a ``Cursor``, which is a position in the log (a
+``received_no``) and the number of an update. An open browser tab, the owner's notification program
+and Web Push each keep their own cursor. ``news_of`` words the result for the first two, and
+``push_texts`` for phones.
+
+Two things notify: the *events* of Activity, which include *updates* (the items of other apps), and
+private posts. A post notifies as far as the *level* of its chat allows (all, mentions or off), and
+never both as a post and as an item of Activity. *Requests*, which unknown people send unasked,
+cause no notification, not even after their author has become known.
 """
 
 import asyncio
@@ -44,33 +51,41 @@ ITEMS_MAX = 20
 PRIVATE_MAX = 100
 """The most private messages that one notification counts."""
 SHORT_ID_CHARACTERS = 8
+"""How much of an author's id is shown in place of a missing name."""
 
 
 class News(msgspec.Struct, frozen=True):
     """One notification. ``title`` and ``body`` contain untrusted text; ``summary`` does not."""
 
     count: int
+    """How many events and private posts it stands for."""
     summary: str
+    """The counts in words, such as "2 replies", or the sentence of an alert."""
     title: str
     body: str = ""
     path: str = "/activity"
+    """The page that a click on the notification opens."""
     items: tuple[Item, ...] = ()
+    """The newest public items."""
 
 
 class Fresh(msgspec.Struct, frozen=True):
-    """What is new, newest first: events by kind, items for the public ones, and private posts."""
+    """What is new and should notify, newest first."""
 
     events: Mapping[str, Sequence[Event]]
+    """The events by kind, including private updates."""
     items: tuple[Item, ...]
+    """The newest public events, about ``ITEMS_MAX`` at most, with their texts."""
     posts: Sequence[Opened]
+    """The decrypted private posts."""
     mentions: Mapping[MsgId, str] = {}
     """The posts that are meant for the owner, each as ``mention`` or ``reply``."""
 
     @property
     def alerts(self) -> list[ActivityItem]:
-        """The faults of the peer itself among the events."""
-        updates = (each.update for each in self.events[UPDATE])
-        return [each.item for each in updates if each and each.item.is_alert]
+        """The updates that report a fault of the peer itself, such as a failing backup."""
+        updates = (event.update for event in self.events[UPDATE])
+        return [update.item for update in updates if update and update.item.is_alert]
 
 
 def cursor_now(peer: Peer) -> Cursor:
@@ -79,18 +94,20 @@ def cursor_now(peer: Peer) -> Cursor:
 
 
 async def news_after(
-    peer: Peer, words: Words, after: Cursor, now: float
+    peer: Peer, words: Words, after: Cursor, now_s: float
 ) -> tuple[News | None, Cursor]:
-    """Return the notification for what came after a cursor, and the next cursor."""
-    fresh, after = await fresh_after(peer, after, now)
-    return None if fresh is None else await news_of(peer, words, fresh), after
+    """Return the notification for what came after a cursor, or None, and the next cursor."""
+    fresh, after = await fresh_after(peer, after, now_s)
+    if fresh is None:
+        return None, after
+    return await news_of(peer, words, fresh), after
 
 
-async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | None, Cursor]:
-    """Return what came after a cursor, if anything, and the next cursor.
+async def fresh_after(peer: Peer, after: Cursor, now_s: float) -> tuple[Fresh | None, Cursor]:
+    """Return what came after a cursor, or None, and the next cursor.
 
-    It is delayed until the circles have arrived, the log is indexed, and the signatures of its
-    items are verified.
+    The cursor stays where it is until the circles have arrived, the log is indexed, and the
+    signatures of the items are verified. So the news is delayed, and not lost.
     """
     end = cursor_now(peer)  # a restored folder can end before a browser's cursor
     after = Cursor(min(after.received_no, end.received_no), min(after.update_no, end.update_no))
@@ -98,59 +115,83 @@ async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | No
         return None, after
     inbox = await inbox_of(peer)
     await peer.private.folded("private")
-    opened = peer.private.views.folded("private")
-    if not inbox.is_whole or first_gap(opened, inbox.newest_no, after.received_no + 1):
+    decrypted_parts = peer.private.views.folded("private")
+    if not inbox.is_whole or first_gap(decrypted_parts, inbox.newest_no, after.received_no + 1):
         return None, after
-    oldest_ms = (now - AGE_S_MAX) * 1000
-    fresh = {
-        kind: [
-            each
-            for each in queries.unread(peer, inbox, kind, after)
-            if each.shown_ms > oldest_ms or kind == GATHERING  # it may not have happened yet
-            if kind == UPDATE or each.received_no > inbox.known_no.get(each.feed, 0)
-            if not _is_left_to_chat(peer, each, after)
-        ]
-        for kind in KINDS
-    }
-    public = fresh | {UPDATE: [each for each in fresh[UPDATE] if not _is_private(each)]}
-    events = queries.newest(public, KINDS, ITEMS_MAX)[:ITEMS_MAX]
-    items = tuple(await asyncio.to_thread(queries.items_of, peer, events, fresh))
-    found = _wanted(peer, inbox, _private_posts(peer, inbox, after.received_no, oldest_ms))
-    private = await asyncio.to_thread(lambda: [*islice(found, PRIVATE_MAX)])
+
+    oldest_ms = (now_s - AGE_S_MAX) * 1000
+    events = {kind: _notifying_events(peer, inbox, kind, after, oldest_ms) for kind in KINDS}
+    public = events | {UPDATE: [event for event in events[UPDATE] if not _is_private(event)]}
+    newest_public = queries.newest(public, KINDS, ITEMS_MAX)[:ITEMS_MAX]
+    items = tuple(await asyncio.to_thread(queries.items_of, peer, newest_public, events))
+    # These are generators, so the posts are read in the thread, and no further than needed.
+    recent_posts = _private_posts(peer, inbox, after.received_no, oldest_ms)
+    notifying_posts = _notifying_posts(peer, inbox, recent_posts)
+    private = await asyncio.to_thread(lambda: [*islice(notifying_posts, PRIVATE_MAX)])
+
     end = Cursor(max(after.received_no, inbox.newest_no), inbox.newest_update_no)
-    if not (items or private or fresh[UPDATE]):
+    if not (items or private or events[UPDATE]):
         return None, end
-    if not all(each.is_checked for each in items):
+    if not all(item.is_checked for item in items):
         return None, after
     mentions = {post.stored.key: kind for post, kind in private if kind}
-    return Fresh(fresh, items, [post for post, _kind in private], mentions), end
+    return Fresh(events, items, [post for post, _kind in private], mentions), end
+
+
+def _notifying_events(
+    peer: Peer, inbox: Inbox, kind: str, after: Cursor, oldest_ms: float
+) -> list[Event]:
+    """Return the unread events of one kind after a cursor that should notify."""
+    return [
+        event
+        for event in queries.unread(peer, inbox, kind, after)
+        # An old change still matters, since the gathering may not have happened yet.
+        if event.shown_ms > oldest_ms or kind == GATHERING
+        # What somebody sent before they became known stays quiet.
+        if kind == UPDATE or event.received_no > inbox.known_no.get(event.feed, 0)
+        if not _is_left_to_chat(peer, event, after)
+    ]
 
 
 async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     """Return a notification in which private messages and private updates are only counted."""
     items = fresh.items
-    private = len(fresh.posts) - len(fresh.mentions)
-    counts = Counter({kind: len(each) for kind, each in fresh.events.items()})
+    plain_post_count = len(fresh.posts) - len(fresh.mentions)
+    counts = Counter({kind: len(events) for kind, events in fresh.events.items()})
+    # A mention or reply in a chat is counted as such, and not as a private message.
     counts.update(fresh.mentions.values())
-    count = counts.total() + private
-    summary = sentences.summary(words, counts, private)
+    count = counts.total() + plain_post_count
+    summary = sentences.summary(words, counts, plain_post_count)
     if alerts := fresh.alerts:
         line = words.translate(alerts[0].sentence)
-        return News(count, line, line, summary if count > 1 else "", alerts[0].path, items)
+        return News(
+            count=count,
+            summary=line,
+            title=line,
+            body=summary if count > 1 else "",
+            path=alerts[0].path,
+            items=items,
+        )
+    # All of it is private.
     if not items:
         path = "/activity" if counts[UPDATE] else "/private"
-        return News(count, summary, summary, path=path)
-    last = items[0]
-    names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
-    name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
-    line = sentences.sentence(words, last).format(name=name, detail=last.detail)
+        return News(count, summary, title=summary, path=path)
+    newest = items[0]
+    # Only public names: the notification leaves Lichen, and must not reveal a private one.
+    names = await asyncio.to_thread(names_of, peer, peer.id, [newest.author], is_public=True)
+    name = names.get(newest.author, f"{newest.author[:SHORT_ID_CHARACTERS]}…")
+    line = sentences.sentence(words, newest).format(name=name, detail=newest.detail)
     if count == 1:
-        return News(count, summary, line, last.shown_text(words), last.path, items)
-    return News(count, summary, summary, line, items=items)
+        body = newest.shown_text(words)
+        return News(count, summary, title=line, body=body, path=newest.path, items=items)
+    return News(count, summary, title=summary, body=line, items=items)
 
 
 def is_still_news(peer: Peer, key: MsgId) -> bool:
-    """Return whether a post is still unread and shown, in a chat where all notify. Blocks."""
+    """Return whether a private post is still unread and shown, in a chat of the level ``ALL``.
+
+    Web Push asks this before each attempt to notify of ordinary chat messages. Call it in a thread.
+    """
     post = peer.private.get(key)
     if post is None or post.is_deleted or is_read_in_chat(peer, post):
         return False
@@ -160,12 +201,21 @@ def is_still_news(peer: Peer, key: MsgId) -> bool:
 
 
 def _is_left_to_chat(peer: Peer, event: Event, after: Cursor) -> bool:
-    """Return whether a mention notifies only with its post: all but those that edits add later."""
+    """Return whether an event is a mention or reply in a chat that must not notify as an update.
+
+    Its post notifies instead. The exception is a mention that an edit adds after the cursor has
+    passed the post: that notifies as an update, unless the chat's level is ``OFF``.
+    """
     item = event.update.item if event.update else None
     if not isinstance(item, ChatMention):
         return False
     post = peer.log.get(item.message)
-    if post is None or post.received_no == item.received_no or post.received_no > after.received_no:
+    is_added_later = (
+        post is not None
+        and post.received_no != item.received_no
+        and post.received_no <= after.received_no
+    )
+    if not is_added_later:
         return True
     return level_of(peer, item.group, item.people) == OFF
 
@@ -174,14 +224,22 @@ def _is_private(event: Event) -> bool:
     return event.update is not None and event.update.item.is_private
 
 
-def _wanted(peer: Peer, inbox: Inbox, posts: Iterator[Opened]) -> Iterator[tuple[Opened, str]]:
-    """Yield the posts that notify, each with its ``mention_kind``."""
+def _notifying_posts(
+    peer: Peer, inbox: Inbox, posts: Iterator[Opened]
+) -> Iterator[tuple[Opened, str]]:
+    """Yield the posts that notify, each with "mention" or "reply" if it is meant for the owner.
+
+    For any other post, that second part is empty.
+    """
     levels = levels_of(peer)
-    updates = (each.update.item for each in inbox.events[UPDATE] if each.update)
-    told = {(each.author, str(each.message)) for each in updates}
+    update_items = (event.update.item for event in inbox.events[UPDATE] if event.update)
+    listed_as_updates = {(item.author, str(item.message)) for item in update_items}
     for post in posts:
-        if (post.stored.author, str(post.content.get("card"))) in told:
+        # A post's ``card`` names a message that it announces in the chat, such as a gathering. If
+        # an update of the same author is about that message, the post would notify a second time.
+        if (post.stored.author, str(post.content.get("card"))) in listed_as_updates:
             continue
+        # The circle's steward has hidden the post.
         if post.group and post.stored.key in hidden_in(peer, post.group):
             continue
         level = levels.get(chat_name(peer, post.group, post.recps), ALL)
@@ -203,10 +261,12 @@ def _private_posts(peer: Peer, inbox: Inbox, after_no: int, oldest_ms: float) ->
             and stored.received_no > inbox.known_no.get(stored.author, 0)
             and decode_row(stored).timestamp > oldest_ms
         )
-        for each in filter(None, opened):
-            if each.group and is_of_repository(each.content):
+        for post in filter(None, opened):
+            # A comment on a repository's issue has the type "post" too, but is not part of the
+            # chat.
+            if post.group and is_of_repository(post.content):
                 continue
-            if each.content.get("type") == "post" and not (
-                each.is_deleted or is_request(peer, each)
-            ):
-                yield each
+            if post.content.get("type") != "post" or post.is_deleted:
+                continue
+            if not is_request(peer, post):
+                yield post

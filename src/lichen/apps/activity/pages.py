@@ -1,4 +1,14 @@
-"""The activity pages: the list, the settings of a thread, and notifications."""
+"""The pages of Activity, the list of what concerns the owner, and the app's table of routes.
+
+The list shows the *events* of the inbox, such as replies and follows, and *updates*, which are the
+items of other apps. A page carries two positions, so that marking it as read leaves out what came
+later: a ``received_no`` (a position in the log) and the number of an update, since an update can
+appear without a message.
+
+A ``Visit`` is one request for a page. A page's *twin* is its data as JSON, for scripts. A ``Watch``
+is a query that an open page runs again as the log grows. ``everyday`` opens routes to paired
+devices, such as the owner's phone.
+"""
 
 import asyncio
 from itertools import chain, islice
@@ -47,54 +57,66 @@ COUNTED_MAX = 100
 
 
 async def show_activity(visit: Visit) -> Answer:
-    """Show a page of events. If it includes all unread ones, mark them as read."""
+    """Show a page of events. If it includes all unread ones of its tab, mark them as read.
+
+    The query's ``kind`` chooses a tab, ``before`` an older page, and ``hidden`` adds what the owner
+    has blocked or muted.
+    """
     peer = visit.peer
     kind = visit.query.get("kind", "")
     kinds = queries.parse_kinds(kind)
     before = query_number(visit, "before")
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
-    fresh = queries.unread_by_kind(peer, inbox)
-    arrange = dict if visit.is_twin else tabs.by_tab
-    listed = arrange(inbox.events)
+    unread_events = queries.unread_by_kind(peer, inbox)
+    # The tabs put the mentions and replies in chats with the public ones. For scripts they stay
+    # updates, as which they were released.
+    into_tabs = dict if visit.is_twin else tabs.by_tab
+    listed = into_tabs(inbox.events)
     events = queries.newest(listed, kinds, PAGE_ITEMS, before)
     last_no = events[-1].received_no if events else None
     items = await asyncio.to_thread(
-        queries.items_of, peer, events, fresh, shows_hidden=shows_hidden
+        queries.items_of, peer, events, unread_events, shows_hidden=shows_hidden
     )
     causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
-    named = {feed for why in causes.values() for feed in why.named}
+    named_in_causes = {feed for cause in causes.values() for feed in cause.named}
     network = network_of(peer, peer.id)
-    counts = {each: len(its) for each, its in arrange(fresh).items()}
-    unread = sum(counts[each] for each in kinds)
-    if inbox.is_whole and unread == sum(each.is_unread for each in items):
+    counts = {tab: len(tab_events) for tab, tab_events in into_tabs(unread_events).items()}
+    unread = sum(counts[tab] for tab in kinds)
+    # While the log has gaps, a mark would also cover unread events that are yet to be found.
+    if inbox.is_whole and unread == sum(item.is_unread for item in items):
         await tabs.mark_read(peer, kinds, inbox.newest_no, inbox.newest_update_no)
         # Count again: a script's request does not move the read marks.
-        left = arrange(queries.unread_by_kind(peer, inbox))
-        counts |= {each: len(left[each]) for each in kinds}
-        unread = sum(counts[each] for each in kinds)
+        still_unread = into_tabs(queries.unread_by_kind(peer, inbox))
+        counts |= {tab: len(still_unread[tab]) for tab in kinds}
+        unread = sum(counts[tab] for tab in kinds)
     return Shown(
         "activity/list.html",
         {
             "kind": kind,
             "items": items,
-            "sentences": [sentences.sentence(visit.words, each) for each in items],
+            "sentences": [sentences.sentence(visit.words, item) for item in items],
             "counts": counts,
             "request_count": await requests.count_waiting(peer),
             "unread": unread,
             "newest_no": inbox.newest_no,
             "newest_update_no": inbox.newest_update_no,
             "is_first": not before,
+            # The ``before`` of the next page; None if there are no older events.
             "older": last_no if events and queries.newest(listed, kinds, 1, last_no) else None,
             "causes": causes,
             "shows_hidden": shows_hidden,
+            # The link that shows hidden events is offered only if the owner hides anything.
             "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
-            "faces": await peer.faces(named.union(each.author for each in items)),
+            "faces": await peer.faces(named_in_causes.union(item.author for item in items)),
         },
         template_only={
+            # The private messages that are drawn in place of an update's text, with their buttons.
             "cards": await asyncio.to_thread(queries.cards_of, peer, events),
             "private_faces": await private_faces(
-                peer, {each.key: each.author for each in items if each.is_private}
+                # Private items show the name and picture that the author has in the circle.
+                peer,
+                {item.key: item.author for item in items if item.is_private},
             ),
         },
     )
@@ -106,6 +128,7 @@ async def mark_read(visit: Visit) -> Answer:
     newest = number_in(visit.form, "newest") or 0
     update_no = number_in(visit.form, "update")
     kinds = queries.parse_kinds(kind)
+    # Without the number of an update, the ``received_no`` limits the updates too.
     if update_no is None:
         await queries.mark_read(visit.peer, kinds, newest, None)
     else:
@@ -114,20 +137,23 @@ async def mark_read(visit: Visit) -> Answer:
 
 
 async def show_settings(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show the notification settings, and the followed and muted threads."""
+    """Show the notification settings, and a page of the followed and muted threads.
+
+    The program that runs for notifications, the *hook*, is only reported on: no page can set it.
+    """
     peer = visit.peer
-    first = query_number(visit, "after") or 0
+    start = query_number(visit, "after") or 0
     await peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, peer)
-    end = first + PAGE_ITEMS
-    shown = list(choices)[first:end]
+    end = start + PAGE_ITEMS
+    thread_ids = list(choices)[start:end]
     return Shown(
         "activity/settings.html",
         {
             "threads": {
-                key: sentences.state_words(visit.words, choices[key].state) for key in shown
+                key: sentences.state_words(visit.words, choices[key].state) for key in thread_ids
             },
-            "texts": await asyncio.to_thread(queries.excerpts, peer, shown),
+            "texts": await asyncio.to_thread(queries.excerpts, peer, thread_ids),
             "next_first": end if end < len(choices) else None,
             "has_hook": bool(hook.command_of(peer)),
             "has_failed": peer.note(hook.FAILURE_NOTE) is not None,
@@ -149,6 +175,7 @@ async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
             "thread": thread,
             "text": texts.get(thread, ""),
             "state": visit.form.get("state", state),
+            # The reason and last day of a mute. What was typed into a refused form comes first.
             "terms": {**terms_of(mute), **visit.form},
             "fault": error,
             "saved": sentences.state_words(visit.words, state) if "saved" in visit.query else "",
@@ -160,13 +187,23 @@ async def show_choice(visit: Visit, error: ApiError | None = None) -> Answer:
 async def choose(visit: Visit) -> Answer:
     """Follow, mute or reset a thread."""
     thread = message_at(visit)
-    fields = (visit.form.get(name, "") for name in ("state", "reason", "until"))
-    await threads.choose(visit.peer, thread, *fields)
+    form = visit.form
+    await threads.choose(
+        visit.peer,
+        thread,
+        state=form.get("state", ""),
+        reason=form.get("reason", ""),
+        until=form.get("until", ""),
+    )
     return Moved(f"/activity/thread/{segment_of(thread)}?saved")
 
 
 async def send_news(visit: Visit) -> Answer:
-    """Send the browser its next notification; without ``after``, only the cursor."""
+    """Send ``notify.js`` its next notification, or null, and the cursor to ask with next time.
+
+    A browser that has no cursor yet begins at the present. ``pauseMs`` is how long it waits before
+    it asks again.
+    """
     after = _cursor_of(visit, cursor_now(visit.peer))
     news, after = await news_after(visit.peer, visit.words, after, visit.now)
     body = {
@@ -179,19 +216,19 @@ async def send_news(visit: Visit) -> Answer:
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
-    """Return the number of unread events."""
-    return await _count(visit, queries.START)
+    """Return the number of unread events for the navigation, up to ``COUNTED_MAX``."""
+    return await _count_unread(visit, queries.START)
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
     after = _cursor_of(visit, queries.START)
-    count = await _count(visit, after, kind)
+    count = await _count_unread(visit, after, kind)
     if count == 0:
         return None
-    shown = count if count < COUNTED_MAX else f"{COUNTED_MAX - 1}+"
-    return {"text": visit.words.ngettext("{n} new", "{n} new", count).format(n=shown)}
+    count_text = count if count < COUNTED_MAX else f"{COUNTED_MAX - 1}+"
+    return {"text": visit.words.ngettext("{n} new", "{n} new", count).format(n=count_text)}
 
 
 async def watch_thread(visit: Visit) -> JsonValue:
@@ -202,6 +239,7 @@ async def watch_thread(visit: Visit) -> JsonValue:
 
 
 def _cursor_of(visit: Visit, default: Cursor) -> Cursor:
+    """Return the cursor in the query's ``after`` and ``update``; ``default`` fills the gaps."""
     received_no = query_number(visit, "after")
     update_no = query_number(visit, "update")
     return Cursor(
@@ -210,8 +248,8 @@ def _cursor_of(visit: Visit, default: Cursor) -> Cursor:
     )
 
 
-async def _count(visit: Visit, after: Cursor, tab: str = "") -> int:
-    """Count the unread events of a tab, or of all."""
+async def _count_unread(visit: Visit, after: Cursor, tab: str = "") -> int:
+    """Count the unread events after a cursor, in one tab or in all, up to ``COUNTED_MAX``."""
     inbox = await inbox_of(visit.peer)
     unread = {kind: queries.unread(visit.peer, inbox, kind, after) for kind in KINDS}
     events = tabs.by_tab(unread)[tab] if tab in KINDS else chain(*unread.values())
@@ -219,6 +257,7 @@ async def _count(visit: Visit, after: Cursor, tab: str = "") -> int:
 
 
 PAGES = everyday(
+    # Without the public network, a progress bar takes the list's place until the circles arrive.
     Page("/activity", show_activity, needs_circles="without public network"),
     Page("/activity/read", mark_read, "POST"),
     *form_page(push_pages.PATH, show_settings, push_pages.submit),
@@ -239,7 +278,7 @@ PRIVATE_PAGES = (
     "/requests",
     "/requests/{feed}",
 )
-"""These pages show private facts or private updates."""
+"""These pages show private choices or private updates, so browsers must not cache them."""
 WATCHES = everyday(
     Watch("activity.unread", watch_unread, ignores_chat=True),
     Watch("activity.fresh", watch_fresh),

@@ -1,6 +1,12 @@
-"""Requests: one row for each unknown person, from the inbox and from the items of other apps.
+"""Requests: what unknown people have sent unasked, as one *row* for each person.
 
-A row is dismissed on this machine up to a ``received_no``, and returns with a later message.
+Somebody is unknown if the owner neither follows them nor shares a circle or group with them. Their
+public messages come from the inbox. Their private messages, invitations and the like come from
+other apps, as ``ActivityItem``. This module joins the two for the pages and methods.
+
+A ``received_no`` is a message's position in this peer's log. A row is dismissed on this machine up
+to a ``received_no``, and returns with a later message. That is stored as a read mark for the
+person, or as one mark for everybody.
 """
 
 import asyncio
@@ -14,7 +20,7 @@ from msgspec.structs import replace
 
 from lichen.apps.activity import queries
 from lichen.apps.activity.api import Item, RequestRow
-from lichen.apps.activity.events import NUMBER, Event
+from lichen.apps.activity.events import Event, received_no_of
 from lichen.apps.activity.inbox import Inbox, event_of, inbox_of
 from lichen.apps.activity.rules import KINDS, REQUEST_KINDS, UPDATE, Concern
 from lichen.apps.activity.updates import Update, requests_of_apps
@@ -22,41 +28,48 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ActivityItem, Peer, believable_ms, decode_row, introducers_of, network_of
 
 INTRODUCERS_MAX = 3
-"""The followers that a row names."""
+"""How many of a sender's followers a row names, of those whom the owner follows."""
 
-_Numbered = dict[FeedId, list[tuple[int, ActivityItem]]]
-_ByPerson = tuple[Mapping[FeedId, int], _Numbered]
-"""By person: the ``received_no`` of the newest request, and the apps' items with theirs."""
+_NumberedItems = dict[FeedId, list[tuple[int, ActivityItem]]]
+"""By person, the items of other apps, each after the ``received_no`` of its message."""
+_ByPerson = tuple[Mapping[FeedId, int], _NumberedItems]
+"""The ``received_no`` of each person's newest request, and the items of other apps."""
 
 
-class _Memory:
-    """What is kept between calls in one run."""
+class _Cache:
+    """What is kept between calls while the peer runs, since pages ask for the count often."""
 
     def __init__(self, peer: Peer) -> None:
         self.mark_of = cache(lambda feed: peer.private.mark_of(f"requests {feed}".encode()))
+        """Returns the id of the read mark that dismisses a person. "" stands for everybody."""
         self._numbers: dict[MsgId, int] = {}
-        self._last: tuple[object, _ByPerson] = None, ({}, {})
+        """The ``received_no`` of the messages that apps' items are about."""
+        self._last_grouping: tuple[object, _ByPerson] = None, ({}, {})
+        """The inputs and the result of the last ``by_person``."""
 
     def by_person(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> _ByPerson:
         """Group the requests by person, or return the last result if nothing has changed."""
-        (before, found) = self._last
+        (last_basis, grouping) = self._last_grouping
         basis = (peer.log.last_no, inbox.senders, items)
-        if before != basis:
-            found = self._group(peer, inbox, items)
-            self._last = basis, found
-        return found
+        if last_basis != basis:
+            grouping = self._group(peer, inbox, items)
+            self._last_grouping = basis, grouping
+        return grouping
 
     def _group(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> _ByPerson:
         numbers = self._numbers
-        missing = peer.log.with_keys(
-            {each.message for each in items if each.message not in numbers}
+        new_messages = peer.log.with_keys(
+            {item.message for item in items if item.message not in numbers}
         )
-        numbers |= {key: stored.received_no for key, stored in missing.items()}
+        numbers |= {key: stored.received_no for key, stored in new_messages.items()}
+        # The numbers of each kind are newest first.
         newest = {
-            feed: max(each[0] for each in kinds.values()) for feed, kinds in inbox.senders.items()
+            feed: max(kind_numbers[0] for kind_numbers in kinds.values())
+            for feed, kinds in inbox.senders.items()
         }
-        numbered: _Numbered = {}
+        numbered: _NumberedItems = {}
         for item in items:
+            # An item whose message is not in the log has no position, and is left out.
             if number := numbers.get(item.message):
                 numbered.setdefault(item.author, []).append((number, item))
                 newest[item.author] = max(number, newest.get(item.author, 0))
@@ -64,60 +77,85 @@ class _Memory:
 
 
 class Requests:
-    """The requests at one moment. ``people`` has the ``received_no`` of each one's newest."""
+    """The requests at one moment. Its methods read the store, so call them in a thread."""
 
     def __init__(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> None:
-        self._peer, self._inbox, self._memory = peer, inbox, peer.shared(_Memory)
-        self.people, self._items = self._memory.by_person(peer, inbox, items)
+        self._peer = peer
+        self._inbox = inbox
+        self._cache = peer.shared(_Cache)
+        self.people, self._items = self._cache.by_person(peer, inbox, items)
+        # ``people`` has the ``received_no`` of each sender's newest request, even if dismissed.
 
     def listed(self, *, is_dismissed: bool = False) -> dict[FeedId, int]:
         """Return those of ``people`` who are waiting, or else the dismissed ones."""
         read_to = self._peer.read_to
-        mark_of = self._memory.mark_of
-        all_no = read_to(mark_of(""))
+        mark_of = self._cache.mark_of
+        all_dismissed_no = read_to(mark_of(""))
         return {
             feed: number
             for feed, number in self.people.items()
-            if is_dismissed == (number <= all_no or number <= read_to(mark_of(feed)))
+            if is_dismissed == (number <= all_dismissed_no or number <= read_to(mark_of(feed)))
         }
 
     def rows(
         self, people: Mapping[FeedId, int], limit: int, before: int | None
     ) -> list[RequestRow]:
-        """Return the rows of the people who wrote last, or last before a ``received_no``."""
+        """Return the rows of those ``people`` who wrote last, or last before a ``received_no``."""
         peer = self._peer
-        older = (each for each in people.items() if not before or each[1] < before)
-        shown = dict(heapq.nlargest(limit, older, key=itemgetter(1)))
-        by = introducers_of(peer, network_of(peer, peer.id), shown)
+        older = ((feed, no) for feed, no in people.items() if not before or no < before)
+        page = dict(heapq.nlargest(limit, older, key=itemgetter(1)))
+        introducers = introducers_of(peer, network_of(peer, peer.id), page)
         times = {
             row.received_no: believable_ms(row.timestamp, row.received_ms)
-            for row in map(decode_row, peer.log.at_numbers([*shown.values()]))
+            for row in map(decode_row, peer.log.at_numbers([*page.values()]))
         }
         return [
-            RequestRow(feed, self._counts(feed), by.get(feed, ())[:INTRODUCERS_MAX], no, times[no])
-            for feed, no in shown.items()
-            if no in times  # the audit may have removed it since
+            RequestRow(
+                author=feed,
+                counts=self._counts(feed),
+                followed_by=introducers.get(feed, ())[:INTRODUCERS_MAX],
+                received_no=no,
+                shown_ms=times[no],
+            )
+            for feed, no in page.items()
+            if no in times  # the message may have been removed since, for a wrong signature
         ]
 
     def items(self, feed: FeedId, limit: int, before: int | None) -> list[Item]:
         """Return what one person sent last, or last before a ``received_no``."""
         peer = self._peer
         inbox = self._inbox
-        sent = (no for each in inbox.senders.get(feed, {}).values() for no in each)
+        sent = (no for kind_numbers in inbox.senders.get(feed, {}).values() for no in kind_numbers)
         numbers = heapq.nlargest(limit, (no for no in sent if not before or no < before))
         network = network_of(peer, peer.id)
-        found = (event_of(each, inbox.interests, network) for each in peer.log.at_numbers(numbers))
-        events = [
-            Event(no, feed, each.at_ms, Concern(UPDATE), Update(each, "", 0, no, each.at_ms))
-            for no, each in self._items.get(feed, ())
+        # The messages are read again: the inbox has the numbers of all requests, but only the
+        # newest events.
+        public_events = (
+            event_of(stored, inbox.interests, network) for stored in peer.log.at_numbers(numbers)
+        )
+        app_events = [
+            Event(
+                received_no=no,
+                feed=feed,
+                shown_ms=item.at_ms,
+                concern=Concern(UPDATE),
+                # It needs no mark or number, which only say whether an update is new or read.
+                update=Update(item, mark="", number=0, received_no=no, shown_ms=item.at_ms),
+            )
+            for no, item in self._items.get(feed, ())
             if not before or no < before
         ]
-        events = heapq.nlargest(limit, [*events, *filter(None, found)], key=NUMBER)
-        marked = [replace(each, is_request=True) for each in events]
-        return queries.items_of(peer, marked, dict.fromkeys(KINDS, ()))
+        events = heapq.nlargest(
+            limit, [*app_events, *filter(None, public_events)], key=received_no_of
+        )
+        request_events = [replace(event, is_request=True) for event in events]
+        return queries.items_of(peer, request_events, unread_events=dict.fromkeys(KINDS, ()))
 
     def _counts(self, feed: FeedId) -> dict[str, int]:
-        counts = Counter({kind: len(no) for kind, no in self._inbox.senders.get(feed, {}).items()})
+        """Return how many requests of each kind a person has sent, without the kinds with none."""
+        counts = Counter(
+            {kind: len(numbers) for kind, numbers in self._inbox.senders.get(feed, {}).items()}
+        )
         for _, item in self._items.get(feed, ()):
             counts[item.kind if item.kind in REQUEST_KINDS else UPDATE] += item.count
         return {kind: counts[kind] for kind in REQUEST_KINDS if counts[kind]}
@@ -135,5 +173,6 @@ async def count_waiting(peer: Peer) -> int:
 
 
 def dismiss(peer: Peer, feed: FeedId | None, received_no: int) -> None:
-    """Dismiss the row of one person, or all rows, up to a ``received_no``."""
-    peer.mark_read(peer.shared(_Memory).mark_of(feed or ""), min(received_no, peer.log.last_no))
+    """Dismiss the row of one person, or with None all rows, up to a ``received_no``."""
+    # A mark never moves back, so one beyond the end of the log would dismiss future messages.
+    peer.mark_read(peer.shared(_Cache).mark_of(feed or ""), min(received_no, peer.log.last_no))

@@ -1,4 +1,8 @@
-"""Sentences that describe events, shared by pages, commands and notifications."""
+"""Sentences that describe the items of Activity, shared by pages, commands and notifications.
+
+``Words`` is the translator for the reader's language. The callers insert names and other untrusted
+text themselves, since each escapes and styles them in its own way.
+"""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -26,6 +30,8 @@ def sentence(words: Words, item: Item) -> str:
     kind = item.kind
     detail = item.detail
     if kind == UPDATE:
+        # Another app has supplied the sentence. Its braces are escaped, except around "name",
+        # because the caller treats the result as a format string.
         text = words.translate(parse_phrase(item.phrase) or detail)
         return text.replace("{", "{{").replace("}", "}}").replace("{{name}}", "{name}")
     if kind == GATHERING:
@@ -47,7 +53,11 @@ def sentence(words: Words, item: Item) -> str:
 
 
 def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
-    """Return a sentence with the number of events of each kind. It has no untrusted text."""
+    """Return counts in words, such as "2 replies, 1 mention". It has no untrusted text.
+
+    ``private`` is a number of private messages to add.
+    """
+    # Adding counters also drops the kinds whose count is 0.
     counts = Counter(counts) + Counter({PRIVATE: private})
     forms = {
         MENTION: words.ngettext("{n} mention", "{n} mentions", counts[MENTION]),
@@ -66,7 +76,7 @@ def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
 
 
 def sent_by_one(words: Words, counts: Mapping[str, int]) -> str:
-    """Return the summary of one person's requests."""
+    """Return the counts of what one unknown person has sent, with "follows you" for a follow."""
     follows = words.gettext("follows you") if FOLLOW in counts else ""
     return ", ".join(filter(None, (summary(words, {**counts, FOLLOW: 0}), follows)))
 

@@ -1,7 +1,9 @@
 """The tabs of the Activity page.
 
-A tab lists the events of its kind, except that mentions and replies in chats are with the public
-ones. For methods and JSON they are updates, as which they were released.
+A tab lists the events of its kind, such as "reply". The kind "update" has the items of other apps,
+which include the mentions and replies in chats. The page puts those with the public mentions and
+replies, where people look for them. For methods and JSON they stay updates, as which they were
+released.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -19,15 +21,23 @@ def by_tab(events: Mapping[str, Iterable[Event]]) -> dict[str, list[Event]]:
     tabs = {kind: [] if kind == UPDATE else [*events[kind]] for kind in KINDS}
     for event in events[UPDATE]:
         tabs[_tab_of(event.update)].append(event)
-    return {tab: sorted(its, key=queries.order_of, reverse=True) for tab, its in tabs.items()}
+    return {
+        tab: sorted(tab_events, key=queries.order_of, reverse=True)
+        for tab, tab_events in tabs.items()
+    }
 
 
 async def mark_read(peer: Peer, tabs: Collection[str], received_no: int, update_no: int) -> None:
-    """Mark what some tabs list as read, up to a ``received_no`` and the number of an update."""
+    """Mark what some tabs list as read, up to a ``received_no`` and the number of an update.
+
+    Public events are read up to that position in the log. Updates are marked one by one, because
+    they are spread over three tabs.
+    """
     await queries.mark_read(peer, {*tabs} - {UPDATE}, received_no, None)
-    seen = (each for each in await updates.updates_of(peer) if each.number <= update_no)
-    updates.mark_read(peer, (each for each in seen if _tab_of(each) in tabs))
+    seen = (update for update in await updates.updates_of(peer) if update.number <= update_no)
+    updates.mark_read(peer, (update for update in seen if _tab_of(update) in tabs))
 
 
 def _tab_of(update: Update | None) -> str:
+    """Return "mention" or "reply" for such a post in a chat, and otherwise ``UPDATE``."""
     return update.item.cause if update and isinstance(update.item, ChatMention) else UPDATE

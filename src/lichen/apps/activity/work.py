@@ -1,4 +1,8 @@
-"""The app's background work."""
+"""The app's background work: one loop for each *outlet*, or way of notifying the owner.
+
+The hook is a program that the owner has set, and push is Web Push to phones. The peer stays inside
+``run_outlets`` while it runs. ``app_loop`` restarts a loop that fails.
+"""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

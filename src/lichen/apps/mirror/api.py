@@ -1,4 +1,12 @@
-"""The requests and results of the ``mirror.*`` methods."""
+"""The requests and results of the ``mirror.*`` methods, which ``service`` implements.
+
+A mirror stores and serves feeds, and their blobs (files), without following them. The *owner*,
+whose peer this is, lists feeds, and can *follow* other people's published lists to mirror the feeds
+on those too. A published list also *claims* how many messages of each feed its author has.
+
+``IS_PRIVATE`` marks the calls that publish nothing in public. The docstrings of the classes and
+fields go into the API reference.
+"""
 
 import msgspec
 
@@ -19,6 +27,7 @@ class Copies(msgspec.Struct, frozen=True):
     """Who holds a feed, apart from its author. Other peers' claims are not verified."""
 
     count: int
+    """The number of holders, including this peer if it keeps a copy."""
     current: int
     """How many are as long as the longest known copy, or as the owner's own feed."""
     holders: list[Holder]
@@ -29,12 +38,18 @@ class Entry(msgspec.Struct, frozen=True, rename="camel"):
 
     id: FeedId
     listed_by: FeedId
+    """Whose list names the feed. The author of a followed list counts as listing their own feed."""
     messages: int
+    """How many are stored here. For another peer's list, how many that peer claims to have."""
     copies: Copies
     state: str | None = None
-    """kept, waiting (no message yet), full, no-place or blocked."""
+    """``kept``, ``waiting`` (no message yet), ``full`` (a quota of bytes is reached), ``no-place``
+    (too many feeds) or ``blocked``.
+    """
     size: int | None = None
+    """The bytes of its messages and blobs that count against the quota."""
     blobs: int | None = None
+    """How many of the blobs that it names are kept."""
     blobs_missing: int | None = None
 
 
@@ -42,6 +57,7 @@ class Status(msgspec.Struct, frozen=True):
     """The mirror's usage and settings. Sizes are in bytes."""
 
     feeds: int
+    """The number of mirrored feeds."""
     used: int
     former: int
     """The part of ``used`` taken by feeds that were removed from the lists."""
@@ -49,6 +65,7 @@ class Status(msgspec.Struct, frozen=True):
     lists: tuple[FeedId, ...]
     """The people whose lists are followed."""
     daily: bool
+    """Whether changes of the list are published automatically."""
 
 
 class Changed(msgspec.Struct, frozen=True):
@@ -66,7 +83,7 @@ class Published(msgspec.Struct, frozen=True):
 
 
 class ChangeRequest(Request[Changed]):
-    """A change of the owner's choices. It publishes nothing."""
+    """A change of which feeds are mirrored, or which lists are followed. It publishes nothing."""
 
     IS_PRIVATE = True
     ids: list[str]
@@ -110,6 +127,7 @@ class SetQuota(Request[Status]):
     total: int | None = None
     """Bytes, up to 10 TB."""
     per_feed: int | None = None
+    """Bytes for each feed, up to 10 TB."""
     feeds: int | None = None
     """The number of feeds, up to 5,000."""
 

@@ -1,4 +1,9 @@
-"""The mirror app. Its other modules are not loaded until something is mirrored."""
+"""The definition of the mirror app, which stores and serves feeds without following them.
+
+Most peers mirror nothing. So the background work waits until the owner has made a first choice, and
+only then imports ``replicator``, which does the mirroring. A *note* is a small value that is stored
+on this machine.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -17,27 +22,35 @@ if TYPE_CHECKING:
 LOOK_S = 1.0
 """The shortest pause between two checks of lists, sizes and missing blobs."""
 CHOICES = "choices"
-"""The note that stores the owner's choices."""
+"""The note with the owner's feeds, followed lists and quota. None if the mirror was never used."""
 LEDGER = "ledger"
-"""The note that stores which feeds are mirrored, and which were."""
+"""The note in which ``replicator`` stores which feeds are mirrored (``kept``), and which were."""
 
 
 def first_choice(_peer: Peer) -> asyncio.Event:
-    """Create the shared event that starts the background task when the owner first chooses."""
+    """Create the event that starts the background work when the owner first chooses.
+
+    Get it with ``peer.shared``, which calls this once for each peer.
+    """
     return asyncio.Event()
 
 
 def _replicator(peer: Peer) -> "Replicator":
-    from lichen.apps.mirror.replicator import Replicator  # noqa: PLC0415 (see above)
+    from lichen.apps.mirror.replicator import Replicator  # noqa: PLC0415 (loaded on first use)
 
     return peer.shared(Replicator)
 
 
 async def _on_sync(peer: Peer) -> object:
+    """Mirror during ``lichen sync``, which starts no background work."""
     return None if peer.note(CHOICES) is None else await _replicator(peer).on_sync()
 
 
 async def _duties(peer: Peer) -> list[Duty]:
+    """Return the daily list if it is due, for Home to show while automatic publishing waits.
+
+    It waits for the owner after a restore, since signing on an incomplete own feed would fork it.
+    """
     is_due = peer.note(CHOICES) is not None and _replicator(peer).is_list_due()
     return [Duty(N_("Update your list of copies for others"), "/mirror")] if is_due else []
 
@@ -56,12 +69,28 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return a tie to the mirror if it replicates a feed, or for the owner if it is in use."""
+    """Return the mirror as a *tie* of a mirrored feed: something that depends on its messages.
+
+    The owner's own feed has this tie if any feed is mirrored.
+    """
     ledger = peer.note(LEDGER)
     kept = ledger.get("kept") if isinstance(ledger, dict) else None
-    if not isinstance(kept, dict) or not (kept if feed == peer.id else feed in kept):
+    if not isinstance(kept, dict):
         return []
-    return [Tie("mirror", N_("Copies for others"), "", "/mirror", (feed,), is_exempt=True)]
+    is_tied = bool(kept) if feed == peer.id else feed in kept
+    if not is_tied:
+        return []
+    # The peer's general size limit for a feed does not apply: the mirror has its own quota.
+    return [
+        Tie(
+            kind="mirror",
+            label=N_("Copies for others"),
+            name="",
+            path="/mirror",
+            people=(feed,),
+            is_exempt=True,
+        )
+    ]
 
 
 APP = App(

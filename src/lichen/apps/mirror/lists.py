@@ -1,4 +1,16 @@
-"""Mirror lists: the owner's choices, other people's lists, and changes to publish."""
+"""Mirror lists: the owner's choices, other people's lists, and changes to publish.
+
+A mirror stores and serves feeds without following them. Its owner's *choices* stay on this machine:
+which feeds to mirror, and whose published lists to *follow*, which mirrors the feeds on those too.
+A published list consists of *claims*: "I hold this many messages of that feed". Nobody verifies
+them. The table ``mirror_lists`` has each author's latest claim for each feed.
+
+A claim is *listed* if its author chose the feed. Otherwise it reports a copy that the author holds
+for a list which they follow. Followers take over only listed feeds, so lists do not chain.
+
+``replicator`` calls ``listed_feeds`` and ``unpublished``. Its ``kept`` maps each mirrored feed to
+the person whose list names it.
+"""
 
 import time
 from collections.abc import Collection, Mapping
@@ -19,17 +31,19 @@ CLAIM_MS_MAX = 90 * DAY_S * 1000
 RENEW_MS = 30 * DAY_S * 1000
 """The owner's claims are republished at this age, even if nothing has changed."""
 ENTRIES_PER_MESSAGE = 90
-"""An entry has at most 75 characters, and a message 8,192."""
+"""So many fit into a message: an entry has at most 75 characters, and a message 8,192."""
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """A row of the view: ``owner`` claimed in message ``sequence`` to have ``held`` messages."""
+    """A row of ``mirror_lists``: somebody's claim to have ``held`` messages of ``feed``."""
 
     owner: FeedId
+    """The author of the list, who need not be the owner of this peer."""
     feed: FeedId
     held: int
     is_listed: int
     sequence: int
+    """The position in the author's feed of the message that made the claim."""
     claimed_ms: float
 
 
@@ -39,22 +53,24 @@ def choices_of(peer: Peer) -> Choices:
 
 
 def choose(peer: Peer, **changes: object) -> bool:
-    """Update members of the choices, and return whether anything changed."""
+    """Save changes to fields of ``Choices``, and return whether anything changed."""
     before = choices_of(peer)
     after = msgspec.structs.replace(before, **changes)
-    if after != before or peer.note(CHOICES):  # an earlier write may still be unsaved
+    # Unchanged choices are written too, since an earlier write may still be unsaved. But no note is
+    # created for them, because its presence starts the mirror's background work.
+    if after != before or peer.note(CHOICES):
         peer.set_note(CHOICES, to_json(after))
         peer.shared(first_choice).set()
     return after != before
 
 
 def is_blocked(peer: Peer, feed: FeedId) -> bool:
-    """Return whether the owner blocks a feed or is blocked by it."""
+    """Return whether the owner blocks a feed, even privately, or is blocked by it."""
     return peer.real_relation(feed) == BLOCKS or peer.replication.is_blocked_by(feed)
 
 
 def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
-    """Return the claims in somebody's published list."""
+    """Return the claims in somebody's published list, without removed ones, up to ``FEEDS_MAX``."""
     sql = "SELECT * FROM mirror_lists WHERE owner = ? AND held NOT NULL ORDER BY feed LIMIT ?"
     return _claims(peer, sql, owner, FEEDS_MAX)
 
@@ -62,8 +78,9 @@ def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
 def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Claim]:
     """Return other people's recent claims to hold a feed.
 
-    Only people within the owner's hops or ``chosen`` count, so that a followed list cannot add
-    witnesses of its own.
+    A claim counts only if this peer replicates its author anyway, as within the owner's hops, or
+    the author is ``chosen`` by the owner for the mirror. So a followed list cannot add witnesses of
+    its own.
     """
     since_ms = time.time() * 1000 - CLAIM_MS_MAX
     sql = "SELECT * FROM mirror_lists WHERE feed = ? AND held > 0 AND said_ms > ?"
@@ -82,10 +99,12 @@ def _claims(peer: Peer, sql: str, *bindings: str | float) -> list[Claim]:
 
 
 def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Map each listed feed to the owner of its list, in order of priority.
+    """Map each feed that should be mirrored to the person whose list names it, by priority.
 
-    A feed that is ``kept`` already does not lose its place to a newer entry of a followed list. No
-    feed is added by a message whose signature has not been verified yet.
+    The owner's feeds come first. Then come the authors of followed lists, whose feeds bring the
+    changes of those lists, and then the lists' entries. A feed that is ``kept`` already does not
+    lose its place to a newer entry. No feed is added by a message whose signature has not been
+    verified yet.
     """
     listed = dict.fromkeys(choices.feeds, peer.id)
     for owner in choices.lists:
@@ -104,24 +123,35 @@ def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict
 
 
 def unpublished(peer: Peer, kept: Mapping[FeedId, FeedId]) -> list[JsonValue]:
-    """Return the contents that bring the published list up to date."""
+    """Return the contents of the messages that bring the owner's published list up to date.
+
+    The list is empty if there is nothing to publish.
+    """
     published = {claim.feed: claim for claim in claims_by(peer, peer.id)}
+    # Each is the member of the content, the feed, and the count. None removes a feed from the list.
     changes: list[tuple[str, FeedId, int | None]] = [
         ("feeds", feed, None) for feed in published if feed not in kept
     ]
-    old_ms = time.time() * 1000 - RENEW_MS
-    for feed, owner in kept.items():
+    renew_before_ms = time.time() * 1000 - RENEW_MS
+    for feed, listed_by in kept.items():
+        # Only messages with verified signatures are claimed.
         held = peer.log.audited(feed)
-        is_listed = owner == peer.id
-        last = published.get(feed)
-        if last is None and not (held or is_listed):
+        is_listed = listed_by == peer.id
+        claim = published.get(feed)
+        # A feed from a followed list is not reported until there is a copy to claim.
+        if claim is None and not (held or is_listed):
             continue
-        if not last or (last.held, last.is_listed) != (held, is_listed) or last.claimed_ms < old_ms:
+        is_current = (
+            claim is not None
+            and (claim.held, claim.is_listed) == (held, is_listed)
+            and claim.claimed_ms >= renew_before_ms
+        )
+        if not is_current:
             changes.append(("feeds" if is_listed else "copies", feed, held))
     contents: list[JsonValue] = []
-    for first in range(0, len(changes), ENTRIES_PER_MESSAGE):
+    for start in range(0, len(changes), ENTRIES_PER_MESSAGE):
         members: dict[str, dict[str, JsonValue]] = {}
-        for member, feed, count in changes[first : first + ENTRIES_PER_MESSAGE]:
+        for member, feed, count in changes[start : start + ENTRIES_PER_MESSAGE]:
             members.setdefault(member, {})[feed] = count
         contents.append({"type": TYPE, **members})
     return contents

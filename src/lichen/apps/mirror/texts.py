@@ -1,4 +1,8 @@
-"""The sentences that the commands and the pages share."""
+"""The sentences that the mirror's commands and pages share.
+
+A mirror stores and serves feeds without following them. ``Words`` is the translator for the
+reader's language. Users read "people" for feeds, and "files" for blobs.
+"""
 
 from lichen.apps.mirror.api import Copies, Entry, Status
 from lichen.words import N_, Words
@@ -9,6 +13,7 @@ STATES = {
     "no-place": N_("Not kept: too many people."),
     "blocked": N_("Not kept: one of you blocks the other."),
 }
+"""Why a listed feed is not fully mirrored, by ``Entry.state``. "kept" needs no explanation."""
 
 
 def copies_text(words: Words, copies: Copies) -> str:
@@ -24,8 +29,9 @@ def messages_text(words: Words, count: int) -> str:
 
 
 def entry_lines(words: Words, entry: Entry) -> list[str]:
-    """Format what is stored of a feed, and why it is not more."""
+    """Return a line with what is stored of a feed, and one with its state if that needs it."""
     parts = [messages_text(words, entry.messages)]
+    # These are None for an entry of somebody else's list.
     stored = entry.blobs or 0
     missing = entry.blobs_missing or 0
     if stored or missing:
@@ -52,6 +58,7 @@ def status_lines(words: Words, status: Status) -> list[str]:
             each=words.size(quota.per_feed),
         )
     ]
+    # The mirror deletes no messages, so feeds that have left the lists still use the quota.
     if status.former:
         former = words.gettext("Messages of people who are no longer listed take {size} of it.")
         lines.append(former.format(size=words.size(status.former)))

@@ -1,4 +1,8 @@
-"""``activity``: list activity, and follow or mute threads."""
+"""The command ``lichen activity``: list what concerns the owner, and follow or mute threads.
+
+It calls the ``activity.`` methods. ``lichen requests`` shares ``show_items`` and ``before_option``.
+A ``receivedNo`` is a message's position in the log, by which the list is ordered and paged.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -72,20 +76,21 @@ async def activity_command(
     there is a line for each item.
     """
     states = {FOLLOWED: follow_thread, MUTED: mute_thread, DEFAULT: reset_thread}
-    chosen = [(state, text) for state, text in states.items() if text is not None]
+    thread_changes = [(state, text) for state, text in states.items() if text is not None]
     is_listing = bool(is_marking or kind or unread or before)
-    if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:
+    task_count = len(thread_changes) + lists_threads + (is_listing or since.ms is not None)
+    if task_count > 1:
         raise cli.usage_error(_("Use an option for threads on its own."))
     async with session.client() as client:
-        if chosen:
-            ((state, text),) = chosen
+        if thread_changes:
+            ((state, text),) = thread_changes
             key = await cli.resolve_id(client, text, cli.MESSAGE)
             answer = await api.SetThread(key, state).call(client)
             session.out.value(answer, _thread_line(answer))
         elif lists_threads:
             await _show_threads(session.out, client)
         else:
-            request = api.ListActivity(kind, unread, limit, before)
+            request = api.ListActivity(kind=kind, unread=unread, limit=limit, before=before)
             await _show_page(session.out, client, request, since, is_marking=is_marking)
 
 
@@ -95,6 +100,7 @@ async def _show_page(
     page = await _read_since(client, request, since)
     await show_items(out, Names(client), page.items, request.limit)
     if is_marking:
+        # The page's two limits leave unread whatever has arrived since it was read.
         await api.MarkRead(request.kind, page.up_to, page.up_to_update).call(client)
     elif any(page.unread.values()):
         out.info(_("Unread: {summary}").format(summary=sentences.summary(WORDS, page.unread)))
@@ -103,12 +109,13 @@ async def _show_page(
 
 
 async def show_items(out: Output, names: Names, items: list[api.Item], limit: int) -> None:
-    """Print items, and how to continue."""
-    await names.learn(each.author for each in items)
-    for each in items:
-        its_names = names.within(each.key if each.is_private and not out.is_json else None)
-        await its_names.learn([each.author])
-        out.value(each, _item_lines(each, its_names, out))
+    """Print items, and how to get older ones if there are at least ``limit``."""
+    await names.learn(item.author for item in items)
+    for item in items:
+        # A private item shows the name that its author has in the circle that it belongs to.
+        item_names = names.within(item.key if item.is_private and not out.is_json else None)
+        await item_names.learn([item.author])
+        out.value(item, _item_lines(item, item_names, out))
     out.flush()
     if not items:
         out.info(_("There is no such activity."))
@@ -119,30 +126,37 @@ async def show_items(out: Output, names: Names, items: list[api.Item], limit: in
 async def _read_since(
     client: "Client", request: api.ListActivity, since: Since
 ) -> api.ActivityPage:
-    """Return a page of recent items. An old item does not end it: it may have arrived late."""
+    """Return a page with only the items whose time is within ``--since``.
+
+    The list is in order of receipt, so an old item does not end the search: it may have arrived
+    late.
+    """
     if since.ms is None:
         return await request.call(client)
     paged = replace(request, limit=api.LIMIT_MAX)
-    first = page = await paged.call(client)
+    first_page = page = await paged.call(client)
     items: list[api.Item] = []
     while page.items:
-        items += [each for each in page.items if since.includes(each.shown_ms)]
+        items += [item for item in page.items if since.includes(item.shown_ms)]
         if len(items) >= request.limit:
             break
         page = await replace(paged, before=page.items[-1].received_no).call(client)
-    last_no = min((each.received_no for each in items[: request.limit]), default=0)
-    return replace(first, items=[each for each in items if each.received_no >= last_no])
+    # Cut at the limit, but keep items with one ``received_no`` together, or ``--before`` would skip
+    # some.
+    last_no = min((item.received_no for item in items[: request.limit]), default=0)
+    return replace(first_page, items=[item for item in items if item.received_no >= last_no])
 
 
 async def _show_threads(out: Output, client: "Client") -> None:
     threads = await api.ListThreads().call(client)
-    for each in threads:
-        out.value(each, _with_text(_thread_line(each), each.text))
+    for thread in threads:
+        out.value(thread, _with_text(_thread_line(thread), thread.text))
     if not threads:
         out.info(_("You have not followed or muted a thread."))
 
 
 def _item_lines(item: api.Item, names: Names, out: Output) -> str:
+    # The detail and the text are written by others, and must not control the terminal.
     detail = cli.safe_line(item.detail)
     name = out.style(names.name(item.author), "bold")
     head = [

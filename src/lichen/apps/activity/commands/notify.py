@@ -1,4 +1,8 @@
-"""``notify``: the program that the peer runs for new activity, and which chats notify."""
+"""The command ``lichen notify``, which has two separate uses.
+
+It shows, sets or tests the *hook*, a program that the running peer starts for new activity. With
+``--group`` or ``--with`` it shows or sets a chat's *level* instead: which of its messages notify.
+"""
 
 import shlex
 import shutil
@@ -62,15 +66,18 @@ async def notify_command(
     if is_off and (arguments or is_test):
         raise usage_error(_("Use --off on its own."))
     request = Hook(test=is_test)
-    if arguments or is_off:
-        request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
+    # Without a command the hook stays as it is. An empty one removes the hook.
+    if arguments:
+        request.command = [_program_path(arguments[0]), *arguments[1:]]
+    elif is_off:
+        request.command = []
     answer = await session.ask(request)
     line = safe_block(shlex.join(answer.command))
     failure = answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:
-        session.out.info(_failure_words(failure))
+        session.out.info(_failure_text(failure))
     elif is_test:
         session.out.info(_("The program ran without an error."))
     elif arguments:
@@ -81,28 +88,31 @@ async def notify_command(
 async def _chat_level(
     session: Session, group: str | None, people: tuple[str, ...], level: str | None
 ) -> None:
+    """Print the level of a group or conversation, after setting it if ``level`` is given."""
     async with session.client() as client:
-        key = None if group is None else (await resolve_group(client, group, takes_prefix=True)).id
-        feeds = [await cli.resolve_id(client, each, cli.FEED) for each in people]
-        answer = await NotifyChat(key, feeds, level).call(client)
+        group_id = None
+        if group is not None:
+            group_id = (await resolve_group(client, group, takes_prefix=True)).id
+        feeds = [await cli.resolve_id(client, person, cli.FEED) for person in people]
+        answer = await NotifyChat(group_id, feeds, level).call(client)
     labels = dict(zip(LEVELS, (_("All"), _("Mentions only"), _("Off")), strict=True))
     session.out.value(answer, f"{_('Notifications')}: {labels[answer.level]}")
 
 
-def _program(name: str) -> str:
+def _program_path(name: str) -> str:
     """Return a program's absolute path: the peer may have another PATH and working folder."""
-    found = shutil.which(name)
-    if found is None:
+    path = shutil.which(name)
+    if path is None:
         raise ApiError(
             Exit.NOT_FOUND.slug,
             _("{name} was not found or is not executable.").format(name=name),
             _("Give the program and each argument as separate words."),
         )
-    return str(Path(found).absolute())
+    return str(Path(path).absolute())
 
 
-def _failure_words(failure: HookFailure) -> str:
+def _failure_text(failure: HookFailure) -> str:
     if failure.code is None:
         return _("The last run was stopped: it took too long or printed too much.")
-    words = _("The last run failed with code {code}.").format(code=failure.code)
-    return f"{words} {failure.errors}".strip()
+    sentence = _("The last run failed with code {code}.").format(code=failure.code)
+    return f"{sentence} {failure.errors}".strip()

@@ -1,4 +1,8 @@
-"""``requests``: list, open and dismiss what unknown people have sent."""
+"""The command ``lichen requests``: list, open and dismiss what unknown people have sent.
+
+Each such person has one row, which counts their messages and shows none of the text. Naming the
+person shows the messages. Dismissing a row hides it on this machine, and publishes nothing.
+"""
 
 import click
 
@@ -55,7 +59,8 @@ async def requests_command(
         raise usage_error(_("Use --dismissed on its own."))
     out = session.out
     async with session.client() as client:
-        feed, names = person and await resolve_id(client, person, FEED), Names(client)
+        feed = person and await resolve_id(client, person, FEED)
+        names = Names(client)
         if dismiss:
             await api.DismissRequests(feed).call(client)
             out.value({"dismissed": feed or "all"}, _("Dismissed."))
@@ -76,11 +81,12 @@ async def requests_command(
 
 
 def _row_line(row: api.RequestRow, names: Names, out: Output) -> str:
-    by = ", ".join(map(names.name, row.followed_by))
+    """Return a row's time, its author, what they sent, and some of their followers."""
+    follower_names = ", ".join(map(names.name, row.followed_by))
     parts = (
         out.style(local_time(row.shown_ms), "dim"),
         out.style(names.name(row.author), "bold"),
         sentences.sent_by_one(WORDS, row.counts),
-        by and _("followed by {names}").format(names=by),
+        follower_names and _("followed by {names}").format(names=follower_names),
     )
     return "  ".join(filter(None, parts))

@@ -1,4 +1,9 @@
-"""The ``lichen mirror`` commands."""
+"""The ``lichen mirror`` commands, which call the ``mirror.*`` methods.
+
+A mirror stores and serves feeds, and their files, without following them. The owner adds feeds, or
+*follows* somebody's published list to mirror the feeds on it too. The docstrings of the commands
+are their help texts.
+"""
 
 import json
 from collections.abc import Sequence
@@ -54,13 +59,13 @@ async def remove_command(session: Session, who: Sequence[str], is_list: bool) ->
 
 
 async def _change(
-    session: Session, kind: type[api.ChangeRequest], who: Sequence[str], *, is_list: bool
+    session: Session, request_type: type[api.ChangeRequest], who: Sequence[str], *, is_list: bool
 ) -> None:
     async with session.client() as client:
-        ids = [await resolve_id(client, each, FEED) for each in who]
-        result = await kind(ids, is_list).call(client)
-    same = _("Nothing to change; nothing was published.")
-    session.out.value(result, _("Your choice is saved.") if result.changed else same)
+        ids = [await resolve_id(client, person, FEED) for person in who]
+        result = await request_type(ids, is_list).call(client)
+    unchanged_text = _("Nothing to change; nothing was published.")
+    session.out.value(result, _("Your choice is saved.") if result.changed else unchanged_text)
 
 
 @command("list", examples=("lichen mirror list", "lichen mirror list @anna"), exits=EXITS)
@@ -68,21 +73,23 @@ async def _change(
 async def list_command(session: Session, who: str | None) -> None:
     """Show what is mirrored here, or somebody's published list."""
     async with session.client() as client:
-        owner, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
-        entries = [each async for each in api.List(owner).stream(client)]
+        owner = None if who is None else await resolve_id(client, who, FEED)
+        names = Names(client)
+        entries = [entry async for entry in api.List(owner).stream(client)]
+        # A call that sets no quota only returns the status. Somebody else's list has none.
         status = None if owner else await api.SetQuota().call(client)
         await names.learn(entry.id for entry in entries)
-    followed = status.lists if status else ()
+    followed_lists = status.lists if status else ()
     for entry in entries:
         feed = entry.id
-        source = entry.listed_by
+        listed_by = entry.listed_by
         lines = texts.entry_lines(WORDS, entry)
         lines[0] += f" · {texts.copies_text(WORDS, entry.copies)}"
-        if feed in followed:
+        if feed in followed_lists:
             lines.append(_("You follow their list."))
-        elif source in followed:
-            lines.append(_("From the list of {name}").format(name=names.name(source)))
-        # An id prefix finds only feeds that have stored messages.
+        elif listed_by in followed_lists:
+            lines.append(_("From the list of {name}").format(name=names.name(listed_by)))
+        # An id prefix finds only feeds that have stored messages, so the others show the whole id.
         title = names.name(feed) if entry.size else feed
         if not entry.size and names.name(feed) != short_id(feed):
             lines.insert(0, names.name(feed))
@@ -105,16 +112,17 @@ async def list_command(session: Session, who: str | None) -> None:
 @click.option("--dry-run", is_flag=True, help=_("Show what would be published."))
 async def publish_command(session: Session, daily: bool | None, dry_run: bool) -> None:
     """Tell everybody which feeds you mirror, and how much of each."""
-    done = await api.Publish(daily, dry_run).call(session)
+    published = await api.Publish(daily, dry_run).call(session)
     if dry_run:
-        lines = [json.dumps(content, indent=2) for content in done.contents]
+        lines = [json.dumps(content, indent=2) for content in published.contents]
+    # ``--no-daily`` publishes nothing. None means that neither option was given.
     elif daily is False:
         lines = [_("Your choice is saved.")]
     else:
-        lines = [*done.keys, _("The published list is up to date.")]
-        if done.daily:
+        lines = [*published.keys, _("The published list is up to date.")]
+        if published.daily:
             lines.append(_("Changes are published once a day."))
-    session.out.value(done, "\n".join(lines) or _("Nothing to change; nothing was published."))
+    session.out.value(published, "\n".join(lines) or _("Nothing to change; nothing was published."))
 
 
 @command("copies", examples=("lichen mirror copies", "lichen mirror copies @anna"), exits=EXITS)
@@ -122,13 +130,14 @@ async def publish_command(session: Session, daily: bool | None, dry_run: bool) -
 async def copies_command(session: Session, who: str | None) -> None:
     """Show who holds a copy of your feed, or of another one."""
     async with session.client() as client:
-        feed, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
+        feed = None if who is None else await resolve_id(client, who, FEED)
+        names = Names(client)
         copies = await api.GetCopies(feed).call(client)
         await names.learn(holder.id for holder in copies.holders)
     lines = [texts.copies_text(WORDS, copies)]
-    for each in copies.holders:
-        count = texts.messages_text(WORDS, each.messages)
-        lines.append(indented(f"{names.name(each.id)}  {count}  {local_time(each.time)}"))
+    for holder in copies.holders:
+        count = texts.messages_text(WORDS, holder.messages)
+        lines.append(indented(f"{names.name(holder.id)}  {count}  {local_time(holder.time)}"))
     session.out.value(copies, "\n".join(lines))
     session.out.flush()
     session.out.info(_("Copies elsewhere are claims from published lists. They are not verified."))
@@ -142,13 +151,14 @@ async def quota_command(
     session: Session, total: int | None, per_feed: int | None, feeds: int | None
 ) -> None:
     """Show or set how much the mirror may store."""
+    # None, which leaves a quota as it is, passes through ``and``.
     request = api.SetQuota(total and total * MEGABYTE, per_feed and per_feed * MEGABYTE, feeds)
     status = await request.call(session)
     session.out.value(status, "\n".join(texts.status_lines(WORDS, status)))
 
 
 def mirror_line(_content: Content, _author: str, _names: NameLookup) -> str:
-    """Describe a change of somebody's list."""
+    """Describe a message of the type "mirror" for commands that print messages."""
     return _("updates their list of mirrored feeds")
 
 
