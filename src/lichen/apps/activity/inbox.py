@@ -78,9 +78,10 @@ class Inbox(msgspec.Struct, frozen=True):
     senders: Mapping[FeedId, Mapping[str, Sequence[int]]]
     """By person and kind, the ``received_no`` of every request, newest first, without updates."""
     known_no: Mapping[FeedId, int]
-    """How far the log reached when each person became known.
+    """By person, the ``received_no`` up to which their messages do not notify.
 
-    Their earlier messages do not notify.
+    It is that of the owner's public follow, or else how far the log was read when the person became
+    known. The latter is not stored, so it is 0 for those who were known at the first call.
     """
     interests: Interests
     newest_update_no: int = 0
@@ -226,6 +227,7 @@ class _Collector:
             is_whole=count(folded) == newest_no,
             requests=snapshot.requests,
             senders=snapshot.senders,
+            # A public follow comes first. Its position is in the log, so it survives a restart.
             known_no=ChainMap(self._own_feed.follows, self._known_no),
             interests=self._interests,
         )

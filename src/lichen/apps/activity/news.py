@@ -8,7 +8,8 @@ and Web Push each keep their own cursor. ``news_of`` words the result for the fi
 Two things notify: the *events* of Activity, which include *updates* (the items of other apps), and
 private posts. A post notifies as far as the *level* of its chat allows (all, mentions or off), and
 never both as a post and as an item of Activity. *Requests*, which unknown people send unasked,
-cause no notification, not even after their author has become known.
+cause no notification. They stay quiet after their author has become known, as far as
+``Inbox.known_no`` records when that was.
 """
 
 import asyncio
@@ -75,7 +76,7 @@ class Fresh(msgspec.Struct, frozen=True):
     events: Mapping[str, Sequence[Event]]
     """The events by kind, including private updates."""
     items: tuple[Item, ...]
-    """The newest public events, about ``ITEMS_MAX`` at most, with their texts."""
+    """The newest public events with their texts, at most ``ITEMS_MAX``."""
     posts: Sequence[Opened]
     """The decrypted private posts."""
     mentions: Mapping[MsgId, str] = {}
@@ -129,6 +130,7 @@ async def fresh_after(peer: Peer, after: Cursor, now_s: float) -> tuple[Fresh | 
     notifying_posts = _notifying_posts(peer, inbox, recent_posts)
     private = await asyncio.to_thread(lambda: [*islice(notifying_posts, PRIVATE_MAX)])
 
+    # A cursor can begin at the end of the log, ahead of the inbox. It must not move back.
     end = Cursor(max(after.received_no, inbox.newest_no), inbox.newest_update_no)
     if not (items or private or events[UPDATE]):
         return None, end
@@ -147,7 +149,7 @@ def _notifying_events(
         for event in queries.unread(peer, inbox, kind, after)
         # An old change still matters, since the gathering may not have happened yet.
         if event.shown_ms > oldest_ms or kind == GATHERING
-        # What somebody sent before they became known stays quiet.
+        # What somebody sent before they became known stays quiet. Updates are not tested for that.
         if kind == UPDATE or event.received_no > inbox.known_no.get(event.feed, 0)
         if not _is_left_to_chat(peer, event, after)
     ]

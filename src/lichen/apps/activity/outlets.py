@@ -77,6 +77,8 @@ class Outlet(ABC):
                 if fresh is None or not self._is_on():
                     continue
                 await self._notify(fresh)
+            # If it is ``_notify`` that raises one of these, the cursor has moved on, and that
+            # notification is dropped.
             except (ApiError, StoreError) as error:
                 log.warning("activity-unreadable", reason=type(error).__name__)
             except Exception:

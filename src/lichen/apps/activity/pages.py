@@ -113,10 +113,9 @@ async def show_activity(visit: Visit) -> Answer:
         template_only={
             # The private messages that are drawn in place of an update's text, with their buttons.
             "cards": await asyncio.to_thread(queries.cards_of, peer, events),
+            # Private items show the name and picture that the author has in the circle.
             "private_faces": await private_faces(
-                # Private items show the name and picture that the author has in the circle.
-                peer,
-                {item.key: item.author for item in items if item.is_private},
+                peer, {item.key: item.author for item in items if item.is_private}
             ),
         },
     )

@@ -91,8 +91,8 @@ class PushOutlet(Outlet):
             for device_id, subscription in self._subscribed().items()
             for notification in await _texts.notifications_of(self._peer, subscription, fresh)
         ]
-        # Sending begins only once all are worded. After a failure ``Outlet`` repeats the round,
-        # which would send some of them twice.
+        # Sending begins only once all are worded. After an unexpected error ``Outlet`` repeats the
+        # round, which would send some of them twice.
         for delivery in due:
             self._start_delivery(*delivery)
 

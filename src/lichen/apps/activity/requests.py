@@ -83,8 +83,8 @@ class Requests:
         self._peer = peer
         self._inbox = inbox
         self._cache = peer.shared(_Cache)
-        self.people, self._items = self._cache.by_person(peer, inbox, items)
         # ``people`` has the ``received_no`` of each sender's newest request, even if dismissed.
+        self.people, self._items = self._cache.by_person(peer, inbox, items)
 
     def listed(self, *, is_dismissed: bool = False) -> dict[FeedId, int]:
         """Return those of ``people`` who are waiting, or else the dismissed ones."""

@@ -100,10 +100,11 @@ class Concern(msgspec.Struct, frozen=True, gc=False):
     is_withdrawn: bool = False
     """The message takes back a follow, a reaction or a name. It is not listed itself."""
     is_answer: bool = False
-    """The owner has invited it, so it is no request, whoever wrote it.
+    """The owner has invited the message, so it is no request, whoever wrote it.
 
-    It belongs to a thread that the owner started, wrote in or follows, it reacts to a message that
-    is no record, or the host has changed a gathering that the owner attends.
+    That is a reply in a thread that the owner has replied in, follows, or started with a message
+    that is no record, or a reaction to such a message. ``inbox`` also sets it for the host's change
+    to a gathering.
     """
 
     @property

@@ -30,8 +30,8 @@ def by_tab(events: Mapping[str, Iterable[Event]]) -> dict[str, list[Event]]:
 async def mark_read(peer: Peer, tabs: Collection[str], received_no: int, update_no: int) -> None:
     """Mark what some tabs list as read, up to a ``received_no`` and the number of an update.
 
-    Public events are read up to that position in the log. Updates are marked one by one, because
-    they are spread over three tabs.
+    Public events are read up to that position in the log. Updates are spread over three tabs, so
+    only those that ``tabs`` list are marked.
     """
     await queries.mark_read(peer, {*tabs} - {UPDATE}, received_no, None)
     seen = (update for update in await updates.updates_of(peer) if update.number <= update_no)

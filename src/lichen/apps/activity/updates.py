@@ -157,6 +157,8 @@ async def _ask_apps(peer: Peer) -> dict[str, list[ActivityItem]]:
 
 def _newest_items(items: Sequence[ActivityItem], hidden: Container[FeedId]) -> list[ActivityItem]:
     """Return an app's newest updates and requests, without requests that are private messages."""
+    # Activity lists no private messages. Those of unknown people reach Requests through
+    # ``requests_of_apps``.
     requests = [
         item
         for item in items
@@ -185,6 +187,7 @@ def _positions_of(peer: Peer, times: Iterable[float]) -> dict[float, tuple[int, 
     """
     positions = {}
     for at_ms in times:
+        # An item that is older than every message gets the first position.
         received_no = max(1, peer.log.last_no_at(at_ms))
         shown_ms = at_ms
         for stored in peer.log.at_numbers([received_no]):

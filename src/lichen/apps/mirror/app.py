@@ -71,7 +71,8 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return the mirror as a *tie* of a mirrored feed: something that depends on its messages.
 
-    The owner's own feed has this tie if any feed is mirrored.
+    For the owner's own feed, ties are what is still in use, which is listed before a move to a new
+    identity. The mirror is among them if any feed is mirrored.
     """
     ledger = peer.note(LEDGER)
     kept = ledger.get("kept") if isinstance(ledger, dict) else None

@@ -118,6 +118,7 @@ def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict
     ]
     for claim in sorted(claims, key=lambda claim: claim.feed not in kept)[:FEEDS_MAX]:
         listed.setdefault(claim.feed, claim.owner)
+    # A followed list can name the owner, whose own feed needs no mirroring here.
     listed.pop(peer.id, None)
     return listed
 

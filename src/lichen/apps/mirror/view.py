@@ -6,8 +6,9 @@ by calling ``fold`` with the messages of its ``types``, in any order. ``lists`` 
 
 ``{type: "mirror", feeds: {ID: N}, copies: {ID: N}}`` changes the author's list: N messages of that
 feed are held, and null removes the entry. ``copies`` are held for other people's lists, and
-followers of this list do not inherit them. swarmbot, an earlier mirroring program, writes ``{type:
-"bot.mirror", id}`` and ``bot.unmirror``, which add and remove a feed without claiming a copy.
+followers of this list do not inherit them. swarmbot, an earlier mirroring program, writes
+``{type: "bot.mirror", id}`` and ``bot.unmirror``, which add and remove a feed without claiming a
+copy.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
