@@ -12,7 +12,7 @@ from lichen.apps.activity.push_texts import notifications_of
 from lichen.apps.circles import api as circles
 from lichen.apps.gatherings import api as gatherings
 from lichen.apps.gatherings.app import path_of
-from lichen.sdk import Subscription, words_for
+from lichen.sdk import N_, ActivityItem, MsgId, Subscription, words_for
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
@@ -274,3 +274,24 @@ def test_a_gathering_after_a_replacement_and_a_take_over() -> None:
         ben.call(gatherings.Cancel(key, cancelled=False))
         ana.publish({"type": "about", "about": key, "cancelled": {}})
         assert not ben.call(gatherings.Get(key)).cancelled
+
+
+def test_an_alert_is_not_counted_again_with_other_activity(lane: Lane) -> None:
+    ben = lane.ben
+    lane.ana.publish({"type": "post", "text": "Hello", "mentions": [ben.id]})
+    alert = ActivityItem(
+        id="disk",
+        message=MsgId(""),
+        author=ben.id,
+        sentence=N_("The disk is missing."),
+        text="",
+        path="/",
+        at_ms=time.time() * 1000,
+        is_alert=True,
+    )
+    ben._service.hub.alerts["disk"] = alert
+    try:
+        assert lane.heard() == "The disk is missing."
+        assert lane.pushed == ["The disk is missing.", "1 mention"]
+    finally:
+        del ben._service.hub.alerts["disk"]

@@ -20,7 +20,7 @@ from lichen.appkit.member_names import circle_of_message, member_name
 from lichen.appkit.private_posts import PrivatePost, with_caption
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import Fresh
-from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
+from lichen.apps.activity.rules import KINDS, MENTION, UPDATE, excerpt_of
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ChatItem, MsgId, Opened, Peer, Subscription, clean_line
 from lichen.sdk.web import Visit, digest_of, segment_of
@@ -61,9 +61,14 @@ async def notifications_of(
     notifications = [
         make_notification(words.translate(alert.sentence), "", "/", alert.id) for alert in alerts
     ]
-    if sum(map(len, fresh.events.values())) > len(alerts):
+    # Alerts are updates too, and must not be counted or quoted a second time.
+    other_updates = [
+        event for event in fresh.events[UPDATE] if not (event.update and event.update.item.is_alert)
+    ]
+    other_events = {**fresh.events, UPDATE: other_updates}
+    if any(other_events.values()):
         notifications += await asyncio.to_thread(
-            _activity_notifications, peer, words, subscription, fresh
+            _activity_notifications, peer, words, subscription, replace(fresh, events=other_events)
         )
     # Mentions and replies notify even if the device's user has turned chat messages off.
     wanted_posts = [
