@@ -123,7 +123,7 @@ class AuditRegister:
         return self._submit(lambda: self._cut(piece, sequence))
 
     def delete(self, feed: FeedId, sequence: int) -> Future[None]:
-        """Truncate a feed at the owner's request, without blaming a peer."""
+        """Truncate a feed before ``sequence`` at the owner's request, without blaming a peer."""
         return self._submit(lambda: self._delete(feed, sequence, None))
 
     def is_folding(self) -> bool:
@@ -269,8 +269,8 @@ class Auditor:
             for job in self._jobs():
                 if not self._await_turn(is_urgent=is_urgent):
                     return False
-                for each in (*self._doubted_jobs(), job):
-                    under_way.append(self._pool.submit(self._check, each))
+                for next_job in (*self._doubted_jobs(), job):
+                    under_way.append(self._pool.submit(self._check, next_job))
                     while len(under_way) >= self._depth():
                         self._settle(under_way.popleft().result())
             while under_way:

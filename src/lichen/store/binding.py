@@ -76,8 +76,8 @@ def is_other_log(log: Log, end: LogEnd | None, *, is_local_new: bool) -> bool:
         return log.last_no > 0
     if end is None or end.received_no == 0:
         return False
-    found = log.at_numbers([end.received_no])
-    return not found or found[0].key != end.key
+    messages = log.at_numbers([end.received_no])
+    return not messages or messages[0].key != end.key
 
 
 def bound_feed(log: LogWriter) -> FeedId | None:

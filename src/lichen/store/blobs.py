@@ -98,7 +98,10 @@ class Blobs:
         return blobs
 
     def share_disk(self, folder: Path, reserve_bytes: int) -> None:
-        """Link new blobs with equal ones through a folder, and set the reserve of ``has_room``."""
+        """Share the disk space of equal blobs with other peers, by hard links in ``folder``.
+
+        ``reserve_bytes`` is the space that ``has_room`` wants to stay free.
+        """
         from lichen.store.shared_blobs import SharedBlobs  # noqa: PLC0415 (only hosts)
 
         self._shared = SharedBlobs(folder)
@@ -132,11 +135,11 @@ class Blobs:
 
     def arrivals(self) -> dict[BlobId, tuple[int, float]]:
         """Return the size and arrival time, in seconds, of every blob. Scans all files."""
-        found = {}
+        arrivals = {}
         for blob, path, size in find_blobs(self._given):
             with suppress(FileNotFoundError):  # deleted meanwhile
-                found[blob] = (size, path.stat().st_mtime)
-        return found
+                arrivals[blob] = (size, path.stat().st_mtime)
+        return arrivals
 
     def add(self, data: bytes, bytes_max: int) -> BlobId:
         """Store bytes durably; return their id. Raises ``BlobRefused``, ``StoreWriteFailed``."""
@@ -154,9 +157,9 @@ class Blobs:
             return self._directory / _TEMPORARY / str(self._draft_last)
 
     def adopt(self, blob: BlobId, source: Path) -> bool:
-        """Link or copy a file; False if it is not that blob. ``flush_names`` makes it durable.
+        """Link or copy ``source`` into the store; False if it is unreadable or not that blob.
 
-        Raises ``StoreWriteFailed``.
+        ``flush_names`` makes the blob durable. Raises ``StoreWriteFailed``.
         """
         try:
             with source.open("rb") as file:
@@ -191,13 +194,13 @@ class Blobs:
         try:
             with path.open("rb") as file:
                 status = os.fstat(file.fileno())
-                mark = (status.st_size, status.st_mtime_ns)
-                if mark != self._checked.get(blob):
+                size_and_time = (status.st_size, status.st_mtime_ns)
+                if size_and_time != self._checked.get(blob):
                     if hashlib.file_digest(file, _ALGORITHM).digest() != blob_key_bytes(blob):
                         file.close()
                         self._remove_unless_renewed(blob, status)
                         raise BlobMissing(blob)
-                    self._checked[blob] = mark
+                    self._checked[blob] = size_and_time
                 file.seek(start)
                 return file.read(-1 if end is None else max(0, end - start))
         except FileNotFoundError as error:
@@ -229,12 +232,15 @@ class Blobs:
             self._shared.release(blob_key_bytes(blob))
         return size is not None
 
-    def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
-        """Remove a blob whose file was corrupt or missing, unless it was replaced since."""
+    def _remove_unless_renewed(self, blob: BlobId, corrupt: os.stat_result | None) -> None:
+        """Remove a blob whose file was corrupt or missing, unless it was replaced since.
+
+        ``corrupt`` is the status of the corrupt file; None if the file was missing.
+        """
         with self._naming, writing():
             with suppress(FileNotFoundError):
-                now = self.file(blob).stat()
-                if bad is None or not os.path.samestat(now, bad):
+                current = self.file(blob).stat()
+                if corrupt is None or not os.path.samestat(current, corrupt):
                     return
             self.remove(blob)
 
@@ -359,9 +365,9 @@ def _file_in(directory: Path, blob: BlobId) -> Path:
 def find_blobs(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:
     """Yield the id, path and size of every blob in a folder, without hashing."""
     written = written_folder(directory)
-    own = {} if written is directory else {each[0]: each for each in _files(written)}
-    yield from (each for each in own.values() if each[2])
-    yield from (each for each in _files(directory) if each[0] not in own)
+    own = {} if written is directory else {file[0]: file for file in _files(written)}
+    yield from (file for file in own.values() if file[2])
+    yield from (file for file in _files(directory) if file[0] not in own)
 
 
 def _files(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:

@@ -43,7 +43,7 @@ class CurrentLog(Log):
         return getattr(self._signed, name)
 
     def feed_of(self, mark: int) -> FeedId | None:
-        """Return the feed in the log that has a mark."""
+        """Return the stored feed with this mark (see ``feed_mark``), or None."""
         return self._signed.feed_of(mark)
 
     def run(self, feed: FeedId, first: int, last: int, bytes_max: int) -> list[Stored]:
@@ -59,9 +59,9 @@ class CurrentLog(Log):
         return self._current(self._signed.at_numbers(numbers))
 
     def with_marks(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
-        """Return those messages with these marks that are in the log."""
-        found = self._signed.with_marks(marks)
-        return dict(zip(found, self._current([*found.values()]), strict=True))
+        """Return the stored messages with these marks (see ``message_mark``), by mark."""
+        by_mark = self._signed.with_marks(marks)
+        return dict(zip(by_mark, self._current([*by_mark.values()]), strict=True))
 
     def between(
         self, first: int, last: int, types: Sequence[str] | None = None
@@ -77,12 +77,14 @@ class CurrentLog(Log):
     def _current(self, messages: list[Stored]) -> list[Stored]:
         if not messages:
             return messages
-        numbers = orjson.dumps([each.received_no for each in messages]).decode()
+        numbers = orjson.dumps([stored.received_no for stored in messages]).decode()
         last = dict(cast("list[tuple[int, int]]", self._views.read(_LAST, (numbers,))))
-        revisions = {each.received_no: each for each in self._signed.at_numbers([*last.values()])}
-        for place, number in last.items():
+        revisions = {
+            revision.received_no: revision for revision in self._signed.at_numbers([*last.values()])
+        }
+        for index, number in last.items():
             if number in revisions:  # the audit may have removed it since
-                messages[place] = _revised(messages[place], revisions[number])
+                messages[index] = _revised(messages[index], revisions[number])
         return messages
 
 

@@ -27,7 +27,7 @@ DRAFT_BYTES_MAX = 65_536
 DRAFT_AHEAD_MS_MIN = 60_000
 """How much later than now a draft must have been saved to be dated back."""
 DRAFT_PLACE_CHARACTERS_MAX = 200
-"""The length of a draft's key: an id and a word."""
+"""The longest key of a draft, which has room for an id and a word."""
 
 Submit = Callable[[Callable[[], None]], "Future[None]"]
 """Runs a function in the writer thread, after all earlier writes."""
@@ -108,8 +108,8 @@ class Drafts:
     def __init__(self, db: apsw.Connection, write: Write) -> None:
         self._write = write
         self._drafts = {
-            place: Draft(text, saved_ms)
-            for place, text, saved_ms in db.execute("SELECT place, text, saved_ms FROM drafts")
+            key: Draft(text, saved_ms)
+            for key, text, saved_ms in db.execute("SELECT place, text, saved_ms FROM drafts")
         }
 
     def get(self, place: str) -> Draft | None:
@@ -148,13 +148,13 @@ class Drafts:
     def _date_back(self, now_ms: float) -> None:
         """Set the time of drafts from the future to now, or they would never be dropped."""
         ahead = [
-            place
-            for place, draft in self._drafts.items()
+            key
+            for key, draft in self._drafts.items()
             if draft.saved_ms > now_ms + DRAFT_AHEAD_MS_MIN
         ]
-        for place in ahead:
-            self._drafts[place] = Draft(self._drafts[place].text, now_ms)
-            self._write("UPDATE drafts SET saved_ms = ?2 WHERE place = ?1", place, now_ms)
+        for key in ahead:
+            self._drafts[key] = Draft(self._drafts[key].text, now_ms)
+            self._write("UPDATE drafts SET saved_ms = ?2 WHERE place = ?1", key, now_ms)
 
 
 def _done() -> Future[None]:

@@ -36,9 +36,9 @@ class DataDirLocked(StoreError):
     """Another process holds the data folder; ``pid`` is its process, None if not readable."""
 
     def __init__(self, directory: Path, pid: int | None) -> None:
-        who = N_("another process") if pid is None else N_("process {pid}", pid=str(pid))
+        holder = N_("another process") if pid is None else N_("process {pid}", pid=str(pid))
         super().__init__(
-            N_("The folder {path} is in use by {who}.", path=directory, who=who),
+            N_("The folder {path} is in use by {who}.", path=directory, who=holder),
             N_("Stop that process first, or use another folder."),
         )
         self.pid = pid
@@ -124,19 +124,19 @@ class StoreWriteFailed(StoreError):
 
     def given_up(self) -> StoreWriteFailed:
         """Return this error with the hint for a write that will not be retried."""
-        again = N_("Free up disk space, then try again.")
-        return StoreWriteFailed(self.reason, again if self.hint == FREE_SPACE_HINT else self.hint)
+        hint = N_("Free up disk space, then try again.")
+        return StoreWriteFailed(self.reason, hint if self.hint == FREE_SPACE_HINT else self.hint)
 
 
 class NotSaved(StoreWriteFailed):
     """A local change is in effect, but only in memory until it can be written."""
 
     def __init__(self, cause: StoreWriteFailed) -> None:
-        words = N_(
+        message = N_(
             "The change is in effect, but not saved: {reason}. It is lost if the peer stops now.",
             reason=cause.reason,
         )
-        StoreError.__init__(self, words, cause.hint)
+        StoreError.__init__(self, message, cause.hint)
         self.reason = cause.reason
 
 
@@ -229,7 +229,10 @@ class OwnFeedForked(PublishPaused):
 
 
 def _allowing(sentence: str, directory: Path) -> str:
-    """Return the command that ends a pause; it names the directory, since there are two."""
+    """Return the command that ends a pause of publishing.
+
+    The command names the data folder, since there are two copies.
+    """
     return f'lichen allow-publishing "{sentence}" --home {shell.quote(str(directory))}'
 
 
@@ -330,7 +333,7 @@ REPAIR_HINT = N_(
 )
 READ_ONLY = N_("the disk or the file is read-only")
 NO_LOCKS = N_("this disk has no file locks or no shared memory, and a database needs both")
-"""This applies to some network file systems."""
+"""Some network file systems lack file locks or shared memory."""
 _LOCK_ERRORS = frozenset({
     apsw.SQLITE_IOERR_LOCK, apsw.SQLITE_IOERR_SHMLOCK, apsw.SQLITE_IOERR_SHMMAP,
     apsw.SQLITE_IOERR_SHMOPEN,
@@ -363,9 +366,9 @@ def reason_of(error: Exception) -> str:
         return DISK_FULL  # no space for the index of a write-ahead log
     if extended in _LOCK_ERRORS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
         return NO_LOCKS
-    for kind, words in _REASONS:
+    for kind, reason in _REASONS:
         if isinstance(error, kind):
-            return words
+            return reason
     if isinstance(error, OSError) and error.errno in _FULL_ERRNOS:
         return DISK_FULL
     if isinstance(error, OSError) and error.errno == errno.EROFS:

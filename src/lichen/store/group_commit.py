@@ -16,13 +16,13 @@ That is about 30 ms of work, or 100 ms if all signatures are verified. With half
 sync takes 5 % longer.
 """
 TOGETHER_MAX = 8_000
-"""The same in a long log: as many as a trusted peer can have queued."""
+"""Queued messages that share a transaction in a long log: all that a trusted peer can queue."""
 LOG_PARTS = 50
-"""Between the two, a transaction holds this part of the log."""
+"""A transaction holds the log's length divided by this, within the two limits above."""
 SYNC_RATE_MIN = 400
 """Messages a second from which a peer counts as syncing."""
 RATE_S = 5.0
-"""The time constant of that moving average."""
+"""The time constant of the moving average of a peer's messages a second."""
 SOURCES_MAX = 256
 """Peers whose rate is known: as many as can be connected."""
 

@@ -116,7 +116,7 @@ def _take_backup(directory: Path) -> None:
 
 
 def _take_members(directory: Path) -> None:
-    """Add the restored members, settings and devices of a host. Those that are here stay."""
+    """Add the restored members, settings and devices of a host, replacing no existing file."""
     incoming = directory / INCOMING_FOLDER
     for name, pattern in product(HOST_FOLDERS, ("*/*", "*")):
         for path in sorted((incoming / name).glob(pattern)):

@@ -162,8 +162,8 @@ class Local:
         self._distrusted = {
             FeedId(peer): None for (peer,) in db.execute("SELECT peer FROM distrusted")
         }
-        is_guarded, asked = only_row(db, "SELECT is_guarded, asked_peers FROM guard")
-        self._guard = Guard(bool(is_guarded), _decode_peers(asked))
+        is_guarded, asked_peers = only_row(db, "SELECT is_guarded, asked_peers FROM guard")
+        self._guard = Guard(bool(is_guarded), _decode_peers(asked_peers))
         is_dirty, self._generation = only_row(db, "SELECT is_dirty, generation FROM run")
         self._is_clean = not is_dirty
         row = db.execute("SELECT received_no, key FROM log_seen").get
@@ -223,9 +223,9 @@ class Local:
 
     def load_clock(self, peer: FeedId) -> dict[FeedId, int]:
         """Return a peer's saved clock; empty if there is none or it was invalidated."""
-        waiting = self._clocks.get(peer)
-        if waiting is not None:
-            return dict(waiting)
+        unsaved = self._clocks.get(peer)
+        if unsaved is not None:
+            return dict(unsaved)
         with self._readers.lend() as db:
             clock: str | None = db.execute(
                 "SELECT clock FROM peer_clocks WHERE peer = ? AND generation = ?",
@@ -331,7 +331,7 @@ class Local:
         return self._write("DELETE FROM settings WHERE name = ?", _EPOCH, is_durable=True)
 
     def note_own_received(self) -> None:
-        """End the epoch, since these messages came without receipts. Writer thread only.
+        """End the epoch, since own messages were received without receipts. Writer thread only.
 
         That covers a folder which was put back unnoticed, as by a snapshot of its disk.
         """

@@ -47,7 +47,7 @@ class DirectoryLock:
         self._descriptor = descriptor
 
     def __enter__(self) -> None:
-        """Do nothing: it is held already."""
+        """Do nothing: the constructor has taken the lock."""
 
     def __exit__(self, *_error: object) -> None:
         self.release()

@@ -31,7 +31,7 @@ _FAT = frozenset({"exfat", "fat", "fat32", "msdos", "vfat"})
 
 
 class Origin(msgspec.Struct, frozen=True):
-    """How the file system identifies the file."""
+    """How the file system identifies the ``ORIGIN_FILE`` of a data folder."""
 
     inode: int
     generation: int
@@ -57,15 +57,15 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
                 adopt(directory, local)
         return False
     try:
-        found = _read_origin(directory)
+        current = _read_origin(directory)
     except OSError as error:  # a backup has no such file, nor has a copy of the databases alone
         return isinstance(error, FileNotFoundError)
-    if found == msgspec.structs.replace(saved, is_fat=False):
+    if current == msgspec.structs.replace(saved, is_fat=False):
         return False
     kind = file_system(directory)
     if kind in _FAT:
         return not saved.is_fat
-    return kind in _STABLE and (saved.is_fat or saved.is_other_file(found))
+    return kind in _STABLE and (saved.is_fat or saved.is_other_file(current))
 
 
 def adopt(directory: Path, local: Local) -> None:

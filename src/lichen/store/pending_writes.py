@@ -24,9 +24,9 @@ class PendingWrites:
         self.has_published = False
 
     async def done(self, *, with_drafts: bool) -> None:
-        """Wait for the writes, ``with_drafts`` also drafts and read marks. Raises ``NotSaved``.
+        """Wait for the writes; for drafts and read marks only if ``with_drafts``.
 
-        A call that has published does not fail here, or it would be repeated.
+        Raises ``NotSaved``. A call that has published does not fail here, or it would be repeated.
         """
         write = self.last if with_drafts else self.last_fact
         if write is not None and not self.has_published:

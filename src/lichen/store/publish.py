@@ -57,9 +57,12 @@ TIMESTAMP_STEP_MS = 0.001
 """How much later the next message of the same millisecond claims to be."""
 _UNVERIFIED = N_("a message that was just signed does not verify")
 PIECE_MESSAGES = 25
-"""Just over a millisecond of work: worth a request, and a short wait."""
+"""Own messages that the worker process verifies in one request.
+
+That is just over a millisecond of work: worth a request, and a short wait.
+"""
 LARGE_MESSAGES = 200
-"""A smaller batch is not worth the start of a process."""
+"""The smallest batch of own messages that is worth the start of the worker process."""
 
 
 class Publication(msgspec.Struct, frozen=True):
@@ -95,29 +98,29 @@ def publish_all(
 
     Tasks with refused content are left out. Returns the written messages.
     """
-    made: list[tuple[Task[Publication, list[Message]], list[Message]]] = []
+    signed: list[tuple[Task[Publication, list[Message]], list[Message]]] = []
     head: _Head | None = None
     for task in tasks:
         try:
             if head is None:
                 head = _head_of(task.asked.identity.id, feed_format, log)
-            made.append((task, _make(task.asked, feed_format, head, threads, chainer)))
+            signed.append((task, _make(task.asked, feed_format, head, threads, chainer)))
         except StoreError as error:
             task.future.set_exception(error)
-    everything = [message for _, messages in made for message in messages]
+    everything = [message for _, messages in signed for message in messages]
     receipts = {
         item.id: ItemReceipt(item.outbox, item.number, messages[-1].key, now_ms)
-        for task, messages in made
+        for task, messages in signed
         if messages and (item := task.asked.item)
     }
     try:
         with writing():
             log.append(everything, now_ms=now_ms, is_durable=True, receipts=receipts)
     except StoreWriteFailed as error:
-        for task, _ in made:
+        for task, _ in signed:
             task.future.set_exception(error)
         return []
-    for task, messages in made:
+    for task, messages in signed:
         task.future.set_result(messages)
     return everything
 
@@ -133,23 +136,23 @@ def next_timestamp(now_ms: float, last_ms: float) -> float:
 
 
 def _make(
-    asked: Publication,
+    publication: Publication,
     feed_format: FeedFormat,
     head: _Head,
     threads: SignatureThreads,
     chainer: Chainer | None = None,
 ) -> list[Message]:
-    made: list[Message] = []
+    messages: list[Message] = []
     state = head.state
     timestamp = head.timestamp
-    now_ms = max(asked.now_ms, head.now_ms)
-    back = ReadBack(feed_format, threads, chainer, len(asked.contents))
-    for index, content in enumerate(asked.contents):
+    now_ms = max(publication.now_ms, head.now_ms)
+    read_back = ReadBack(feed_format, threads, chainer, len(publication.contents))
+    for index, content in enumerate(publication.contents):
         now_ms = timestamp = next_timestamp(now_ms, timestamp)
         try:
-            plain = content(made) if callable(content) else content
-            sealed = _seal(plain, asked.identity.id, state)
-            message = feed_format.create(sealed, asked.identity, state, timestamp)
+            plain = content(messages) if callable(content) else content
+            sealed = _seal(plain, publication.identity.id, state)
+            message = feed_format.create(sealed, publication.identity, state, timestamp)
         except TooLongError as error:
             excess = _typed_excess(plain, sealed, error.excess)
             raise ContentRefused(index, Phrase(error.template, {}), excess) from error
@@ -157,15 +160,15 @@ def _make(
             raise ContentRefused(index, Phrase(error.template, error.values)) from error
         if isinstance(check_place(message, state), Rejected):
             raise StoreWriteFailed(_UNVERIFIED)
-        back.add(message)
-        made.append(message)
+        read_back.add(message)
+        messages.append(message)
         state = FeedState(message.sequence, message.key)
-    if not back.holds():
+    if not read_back.holds():
         raise StoreWriteFailed(_UNVERIFIED)
     head.state = state
     head.timestamp = timestamp
     head.now_ms = now_ms
-    return made
+    return messages
 
 
 def _seal(content: bytes | Letter, own: FeedId, state: FeedState | None) -> bytes:
@@ -234,24 +237,24 @@ class ReadBack:
             piece = self._left[-PIECE_MESSAGES:]
             del self._left[-PIECE_MESSAGES:]
             self._hand_over()
-            if verify_texts([each.data for each in piece], self._format).found() != piece:
+            if verify_texts([message.data for message in piece], self._format).found() != piece:
                 return False
         answers = (answer.result().found() == piece for piece, answer in self._asked)
         return self._hold_in_threads() and all(answers)
 
     def _hand_over(self) -> None:
         while self._chainer and (piece := self._left[-PIECE_MESSAGES:]):
-            answer = self._chainer.verify([each.data for each in piece])
+            answer = self._chainer.verify([message.data for message in piece])
             if answer is None:
                 return
             self._asked.append((piece, answer))
             del self._left[-PIECE_MESSAGES:]
 
     def _hold_in_threads(self) -> bool:
-        """Check what is left, which is everything if there is no process."""
+        """Verify the messages that the worker process did not get; return whether all are valid."""
         signatures = self._threads.begin()
-        for place, message in enumerate(self._left):
+        for index, message in enumerate(self._left):
             chained = self._format.chain_text(message.data)
             if not isinstance(chained, Rejected):
-                signatures.add(place, self._format, chained)
+                signatures.add(index, self._format, chained)
         return signatures.finish() == dict(enumerate(self._left))

@@ -148,10 +148,10 @@ class ReadOnlyStore(Store):
                 readers=shared,
             )
             opened.callback(self._engine.close)
-            found = correct_receive_times(self.log, self._own, self._clock_ms())
-            if found is not None:
-                self._engine.fold_again((found[0], self.log.last_no))
-                self.log._ahead = found[1]
+            correction = correct_receive_times(self.log, self._own, self._clock_ms())
+            if correction is not None:
+                self._engine.fold_again((correction[0], self.log.last_no))
+                self.log._ahead = correction[1]
         self.views = Views(
             self.log, self._engine, self._folding.fold_soon, on_read=self._folding.catch_up
         )
@@ -163,10 +163,10 @@ class ReadOnlyStore(Store):
         """
         path = self.directory / LOG_FILE
         with closing(open_to_read(path)) as db:
-            found = db.pragma("user_version")
-            if LOG_SCHEMA.is_newer(found):
-                raise NewerFormat(path, found, LOG_SCHEMA.version)
-            if found != LOG_SCHEMA.version:
+            version = db.pragma("user_version")
+            if LOG_SCHEMA.is_newer(version):
+                raise NewerFormat(path, version, LOG_SCHEMA.version)
+            if version != LOG_SCHEMA.version:
                 raise NotWritable(path, N_("it has an older format and must be upgraded first"))
             own: bytes | None = db.execute("SELECT value FROM meta WHERE name = 'own'").get
         return None if own is None else FeedId(own.decode())

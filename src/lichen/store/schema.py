@@ -55,7 +55,10 @@ WARM_READERS = 2
 SMALL_CACHE_KIB = 256
 """Page cache of each connection of a small store, which relies on the system's cache instead."""
 SMALL_CHECKPOINT_BYTES = 2 * 1024 * 1024
-"""Its write-ahead logs: with the usual size, those of fifty stores would take 6 GB."""
+"""The size at which a small store checkpoints a write-ahead log.
+
+With the usual size, the write-ahead logs of fifty stores would take 6 GB.
+"""
 SMALL_PAGE_BYTES = 1024
 """Page size of a hosted member's new files.
 
@@ -91,7 +94,7 @@ class Schema(msgspec.Struct, frozen=True):
         return len(self.steps)
 
     def is_newer(self, found: int) -> bool:
-        """Return whether a later version of this program wrote a file of this format."""
+        """Return whether the format number ``found`` is that of a later version of this program."""
         return self.version < found <= FORMAT_MAX
 
 
@@ -200,12 +203,12 @@ def refuse_newer(path: Path, schema: Schema) -> None:
         return
     try:
         with closing(connect(path)) as db:
-            found_id = db.pragma("application_id")
-            found = db.pragma("user_version")
+            application_id = db.pragma("application_id")
+            version = db.pragma("user_version")
     except apsw.Error:
         return  # opening it for writing reports the problem
-    if found_id == schema.application_id and schema.is_newer(found):
-        raise NewerFormat(path, found, schema.version)
+    if application_id == schema.application_id and schema.is_newer(version):
+        raise NewerFormat(path, version, schema.version)
 
 
 def is_absent(path: Path) -> bool:
@@ -220,23 +223,25 @@ def delete_database(path: Path) -> None:
 
 
 def _check_and_migrate(db: apsw.Connection, path: Path, schema: Schema) -> None:
-    found_id = db.pragma("application_id")
-    found = db.pragma("user_version")
+    application_id = db.pragma("application_id")
+    version = db.pragma("user_version")
     # A crash while the file was being made leaves it empty, which is as good as new.
     is_empty = (
-        found_id == 0 and found == 0 and not db.execute("SELECT count(*) FROM sqlite_schema").get
+        application_id == 0
+        and version == 0
+        and not db.execute("SELECT count(*) FROM sqlite_schema").get
     )
-    if not is_empty and found_id != schema.application_id:
+    if not is_empty and application_id != schema.application_id:
         raise Unreadable(path, N_("it is not a {name} file of this program", name=schema.name))
-    if schema.is_newer(found):
-        raise NewerFormat(path, found, schema.version)
-    if not 0 <= found <= schema.version:
+    if schema.is_newer(version):
+        raise NewerFormat(path, version, schema.version)
+    if not 0 <= version <= schema.version:
         raise Unreadable(path, phrase_of(DAMAGED))
-    if found == schema.version:
+    if version == schema.version:
         return
     # All steps or none, flushed: a crash at any instant leaves the old format as it was.
     with durable(db):
-        for step in schema.steps[found:]:
+        for step in schema.steps[version:]:
             db.execute(step)
         db.pragma("application_id", schema.application_id)
         db.pragma("user_version", schema.version)

@@ -14,7 +14,7 @@ from lichen.system.files import remove_file, replace_file
 
 
 class SharedBlobs:
-    """The folder, as the blob store of one peer uses it."""
+    """The shared folder of hard links, as the blob store of one peer uses it."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder

@@ -251,8 +251,8 @@ class Store:
         The future fails with ``ContentRefused``, ``PublishGuarded``, ``WrongIdentity``,
         ``PublishPaused``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``. ``item`` gets a receipt.
         """
-        asked = Publication(contents, identity, now_ms, item)
-        future = self._writer.submit(self._publishing, asked, weight=len(contents))
+        publication = Publication(contents, identity, now_ms, item)
+        future = self._writer.submit(self._publishing, publication, weight=len(contents))
         self._last_publication = (future,)
         return future
 
@@ -301,7 +301,7 @@ class Store:
         other = parse_json(fork.second)
         signed_ms = other.get("timestamp") if isinstance(other, dict) else None
         times = (self._clock_ms(), signed_ms, self._abandoned_ms())
-        until_ms = max(each for each in times if isinstance(each, int | float))
+        until_ms = max(time_ms for time_ms in times if isinstance(time_ms, int | float))
         self.confirm_only_copy()
         self.local.set_setting(ABANDONED, until_ms, is_durable=True).result()
         self._submit_write(lambda: self._log_writer.forget_fork(fork.feed)).result()
@@ -341,12 +341,14 @@ class Store:
     def trouble(self) -> Trouble | None:
         """Return why and since when writing fails, None while it works."""
         engines = (self._engine, *self._folding.extra.values())
-        return self.health.now or next((each.trouble for each in engines if each.trouble), None)
+        return self.health.now or next(
+            (engine.trouble for engine in engines if engine.trouble), None
+        )
 
     def follow_clock(self) -> Future[None] | None:
         """Correct receive times if the clock went back; return a future if readers should wait.
 
-        They need not while the clock itself is wrong, which can last for days.
+        Readers need not wait while the clock itself is wrong, which can last for days.
         """
         now_ms = self._clock_ms()
         log = self._log_writer
@@ -391,7 +393,10 @@ class Store:
         return self._folding.wait_for(names, (1, self.log.last_no))
 
     def wait_newest(self, *names: str) -> Future[None]:
-        """Return a future for when they cover the newest messages, whatever else is pending."""
+        """Return a future for when these views, or the main ones, cover the newest messages.
+
+        Older messages may still be missing from the views then.
+        """
         views: Collection[str] = names or self._engine.main_names
         is_correcting = self.follow_clock() is not None
         last_no = self.log.last_no
@@ -422,9 +427,10 @@ class Store:
     def read_again(
         self, file: str, numbers: Iterable[int], note: Note | None = None, *, is_exact: bool = False
     ) -> Future[None]:
-        """Fold these ``received_no`` into an extra file again; ``note`` records why there.
+        """Fold the messages with these ``received_no`` into an extra file again.
 
-        Unless ``is_exact``, the ranges around them are folded too.
+        ``note`` runs in the same transaction of that file, to record the reason. Unless
+        ``is_exact``, the ranges around the messages are folded too.
         """
 
         def work() -> None:
@@ -452,7 +458,9 @@ class Store:
                 decided = decide(
                     claims, self.formats, log, self._threads, self._own, self._abandoned_ms()
                 )
-                grown = {each.feed for result in decided.results for each in result.progress}
+                grown = {
+                    progress.feed for result in decided.results for progress in result.progress
+                }
                 log.append(
                     decided.messages,
                     decided.forks,
@@ -489,12 +497,12 @@ class Store:
                 ready.append(task)
         own = self.formats[OWN_FORMAT]
         now_ms = self._now_ms()
-        made = publish_all(ready, own, self._log_writer, self._threads, now_ms, self.chainer)
+        published = publish_all(ready, own, self._log_writer, self._threads, now_ms, self.chainer)
         for task in ready:
             if task.asked.contents:
                 self.health.note(task.future.exception())
-        if made:
-            self.local.note_published(LogEnd(self.log.last_no, made[-1].key))
+        if published:
+            self.local.note_published(LogEnd(self.log.last_no, published[-1].key))
 
     def _now_ms(self) -> float:
         """Return the time, after correcting receive times if the clock went back."""

@@ -24,7 +24,7 @@ meanwhile. With four times as many slices, a first sync takes 3 % longer.
 FOLD_CALM_S = 0.03
 """Idle time before folding starts: between two batches of a sync it would delay the second."""
 FOLD_CALM_WORKS = 5
-"""Caps that idle time at a multiple of the preceding work.
+"""Caps ``FOLD_CALM_S`` at this multiple of the time that the preceding work took.
 
 A well-connected peer receives single messages all the time, and those are not a sync.
 """
@@ -33,7 +33,7 @@ WAIT_S_MAX = 0.5
 LINGER_S = 0.15
 """How long tasks that may linger wait for the next one."""
 LINGER_S_MAX = 3.0
-"""How long the first of them waits in all."""
+"""How long the oldest of the lingering tasks waits at most."""
 THREAD_NAME = "store-writer"
 
 Job = Callable[[], None]

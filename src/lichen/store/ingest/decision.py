@@ -96,7 +96,7 @@ class _Run:
         self.state = state
         self.is_forked = is_forked
         self.waiting: list[int] = []
-        """Numbers of messages whose signatures are not checked."""
+        """Indexes, among all outcomes, of the messages whose signatures are not checked."""
 
 
 class _OptimisticPass:
@@ -211,7 +211,7 @@ class BatchAnswer(msgspec.Struct, eq=False):
         self.rejected.append(rejected)
 
     def result(self, count: int) -> IngestResult:
-        """Return the answer as a value."""
+        """Return what was collected as an ``IngestResult``; ``count`` is the batch's size."""
         return IngestResult(
             count=count,
             progress=tuple(
@@ -261,9 +261,9 @@ class _FeedTip:
         return self._before
 
     def find(self, sequence: int) -> Kept | None:
-        """Return a message accepted in this transaction."""
-        place = sequence - self.kept[0].sequence if self.kept else -1
-        return self.kept[place] if 0 <= place < len(self.kept) else None
+        """Return the message with this sequence if this transaction accepted it, else None."""
+        index = sequence - self.kept[0].sequence if self.kept else -1
+        return self.kept[index] if 0 <= index < len(self.kept) else None
 
     def answer_to(self, answer: BatchAnswer, first: int) -> None:
         """Report the messages from ``first`` on in another answer."""
@@ -322,24 +322,24 @@ class Settlement:
             tip = tips.get(raw.author)
             if tip is None:
                 tip = self._begin(raw.author)
-            kept: Kept | None
+            accepted: Kept | None
             if tip.is_as_predicted and isinstance(outcome, _KEPT):
-                kept = outcome
+                accepted = outcome
             else:
-                kept = self._decide(raw, outcome, tip, answer)
-                if kept is None:
+                accepted = self._decide(raw, outcome, tip, answer)
+                if accepted is None:
                     continue
-            if claim.is_from_host and isinstance(kept, ChainedMessage):
-                kept = as_verified(kept)
+            if claim.is_from_host and isinstance(accepted, ChainedMessage):
+                accepted = as_verified(accepted)
             if tip.answer is not answer:
-                tip.answer_to(answer, kept.sequence)
-            tip.kept.append(kept)
-            messages.append(kept)
-            if type(kept) is ChainedMessage:
-                tip.last = kept.sequence
-                tip.first = tip.first or kept.sequence
-            elif b'"contact"' in kept.content:
-                contact = parse_contact(kept)
+                tip.answer_to(answer, accepted.sequence)
+            tip.kept.append(accepted)
+            messages.append(accepted)
+            if type(accepted) is ChainedMessage:
+                tip.last = accepted.sequence
+                tip.first = tip.first or accepted.sequence
+            elif b'"contact"' in accepted.content:
+                contact = parse_contact(accepted)
                 if contact is not None:
                     answer.contacts.append(contact)
         return answer.result(len(claim.batch))

@@ -14,9 +14,12 @@ import msgspec
 from lichen.feed.message import MsgId
 
 RECEIPTS_MAX = 500
-"""About 70 kB. An outbox sends in order, so only its newest item is ever repeated."""
+"""The number of receipts, about 70 kB, from which the older ones are deleted.
+
+An outbox sends in order, so only its newest item is ever repeated.
+"""
 KEPT_MS = 21 * 24 * 3_600_000
-"""A week longer than a browser repeats an item by itself."""
+"""The age beyond which a receipt may go: a week longer than a browser repeats an item by itself."""
 _PREFIX = "item "
 
 
@@ -39,16 +42,16 @@ class ItemReceipt(msgspec.Struct, frozen=True, array_like=True):
 
 def read_receipts(db: apsw.Connection) -> dict[str, ItemReceipt]:
     """Return the readable receipts by the ids of their items."""
-    found = {}
+    receipts = {}
     for name, value in db.execute("SELECT name, value FROM meta WHERE name GLOB 'item *'"):
         with suppress(msgspec.MsgspecError, TypeError):
-            found[name.removeprefix(_PREFIX)] = msgspec.msgpack.decode(value, type=ItemReceipt)
-    return found
+            receipts[name.removeprefix(_PREFIX)] = msgspec.msgpack.decode(value, type=ItemReceipt)
+    return receipts
 
 
 def write_receipts(db: apsw.Connection, receipts: Mapping[str, ItemReceipt]) -> None:
     """Add receipts within the caller's transaction."""
-    rows = [(_PREFIX + id_, msgspec.msgpack.encode(each)) for id_, each in receipts.items()]
+    rows = [(_PREFIX + id_, msgspec.msgpack.encode(receipt)) for id_, receipt in receipts.items()]
     db.executemany("REPLACE INTO meta VALUES(?,?)", rows)
 
 
@@ -58,9 +61,13 @@ def delete_receipts(db: apsw.Connection, ids: Iterable[str]) -> None:
 
 
 def outdated(receipts: Mapping[str, ItemReceipt], now_ms: float) -> list[str]:
-    """Return the ids of the receipts to delete now: none, or so many that this is rare."""
-    ages = {id_: abs(now_ms - each.at_ms) for id_, each in receipts.items()}
+    """Return the ids of the receipts to delete now.
+
+    The list is empty until there are ``RECEIPTS_MAX`` receipts, or one is twice as old as
+    ``KEPT_MS``, so that deleting is rare.
+    """
+    ages = {id_: abs(now_ms - receipt.at_ms) for id_, receipt in receipts.items()}
     if len(ages) < RECEIPTS_MAX and max(ages.values(), default=0) < 2 * KEPT_MS:
         return []
     newest_first = enumerate(sorted(ages, key=ages.__getitem__))
-    return [id_ for place, id_ in newest_first if place >= RECEIPTS_MAX // 2 or ages[id_] > KEPT_MS]
+    return [id_ for rank, id_ in newest_first if rank >= RECEIPTS_MAX // 2 or ages[id_] > KEPT_MS]

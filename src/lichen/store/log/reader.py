@@ -178,7 +178,7 @@ class Log:
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
         """Return whether the audit has passed a stored message. Never blocks."""
         stretches = self._unaudited.get(feed, ())
-        return not any(each.first <= sequence <= each.last for each in stretches)
+        return not any(stretch.first <= sequence <= stretch.last for stretch in stretches)
 
     def is_checked(self, stored: Stored) -> bool:
         """Return whether a message's signature was verified, by the audit or on receipt."""
@@ -241,8 +241,8 @@ class Log:
 
     def get(self, key: MsgId) -> Stored | None:
         """Return the message with this id; None if it is not stored."""
-        found = self._select(f"WHERE {_BY_KEY}", (msg_key_bytes(key),))
-        return found[0] if found else None
+        messages = self._select(f"WHERE {_BY_KEY}", (msg_key_bytes(key),))
+        return messages[0] if messages else None
 
     def at(self, feed: FeedId, sequence: int) -> Stored | None:
         """Return a feed's message with this sequence; None if it is not stored."""
@@ -257,7 +257,7 @@ class Log:
         if number is None:
             return []
         name = self._feeds[number][1]
-        found: list[Stored] = []
+        messages: list[Stored] = []
         size = 0
         with self._readers.lend() as db:
             for no, sequence, key, noted_ms, data in db.execute(
@@ -266,15 +266,17 @@ class Log:
                 (number, first, last),
             ):
                 size += len(data)
-                if found and size > bytes_max:
+                if messages and size > bytes_max:
                     break
                 at_ms = received_ms(self._ahead, no, noted_ms) if self._ahead else noted_ms
-                found.append(Stored(no, msg_id_from_bytes(key), feed, sequence, at_ms, data, name))
-        return found
+                messages.append(
+                    Stored(no, msg_id_from_bytes(key), feed, sequence, at_ms, data, name)
+                )
+        return messages
 
     def run_texts(self, feed: FeedId, first: int, last: int, bytes_max: int) -> Texts:
         """Return only the keys and JSON texts of the messages that ``run`` would return."""
-        found: Texts = []
+        texts: Texts = []
         size = 0
         with self._readers.lend() as db:
             for key, data in db.execute(
@@ -283,10 +285,10 @@ class Log:
                 (self._feed_nos.get(feed), first, last),
             ):
                 size += len(data)
-                if found and size > bytes_max:
+                if texts and size > bytes_max:
                     break
-                found.append((key, data))
-        return found
+                texts.append((key, data))
+        return texts
 
     def size(self, feed: FeedId, first: int, last: int) -> int:
         """Return the size in bytes of a feed's messages ``first`` to ``last``."""
@@ -329,8 +331,8 @@ class Log:
 
     def with_keys(self, keys: Collection[MsgId]) -> dict[MsgId, Stored]:
         """Return the stored messages with these ids, by id."""
-        found = self.with_marks(list(map(message_mark, keys))).values()
-        return {stored.key: stored for stored in found if stored.key in keys}
+        messages = self.with_marks(list(map(message_mark, keys))).values()
+        return {stored.key: stored for stored in messages if stored.key in keys}
 
     def with_marks(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
         """Return the stored messages with these marks (see ``message_mark``), by mark."""
@@ -354,7 +356,7 @@ class Log:
         of each result.
         """
         sieve = ""
-        marks = [type_pattern(kind) for kind in types or ()]
+        patterns = [type_pattern(kind) for kind in types or ()]
         if types is not None:
             sieve = f"AND ({' OR '.join(['CAST(data AS TEXT) GLOB ?'] * len(types)) or 'FALSE'})"
         with self._readers.lend() as db:
@@ -362,7 +364,7 @@ class Log:
                 db.execute(
                     f"SELECT {_COLUMNS} FROM messages m"
                     f" WHERE received_no BETWEEN ? AND ? {sieve} ORDER BY received_no",
-                    (first, last, *marks),
+                    (first, last, *patterns),
                 )
             )
 
@@ -376,12 +378,12 @@ class Log:
         with self._readers.lend() as db:
 
             def number_of(sequence: int) -> int:
-                found: int | None = db.execute(
+                received_no: int | None = db.execute(
                     "SELECT received_no FROM messages INDEXED BY messages_by_feed"
                     " WHERE feed_no = ? AND sequence = ?",
                     (feed_no, sequence),
                 ).get
-                return 0 if found is None else found
+                return 0 if received_no is None else received_no
 
             # A feed's ``received_no`` grow with its sequence, so the bounds are found by bisection,
             # however long the feed is.
@@ -428,12 +430,12 @@ class Log:
         with self._readers.lend() as db:
 
             def noted(first: int, last: int) -> tuple[int, float]:
-                found: tuple[int, float] | None = db.execute(
+                row: tuple[int, float] | None = db.execute(
                     "SELECT received_no, received_ms FROM messages"
                     " WHERE received_no BETWEEN ? AND ? ORDER BY received_no LIMIT 1",
                     (first, last),
                 ).fetchone()
-                return (first, math.inf) if found is None else found
+                return (first, math.inf) if row is None else row
 
             return last_no_at(self._ahead, self._last_no, received_ms, noted)
 
@@ -447,7 +449,7 @@ class Log:
         except Base64Error, ValueError:
             return []
         with self._readers.lend() as db:
-            found = [
+            keys = [
                 msg_id_from_bytes(key)
                 for (key,) in db.execute(
                     "SELECT key FROM messages"
@@ -456,7 +458,7 @@ class Log:
                     (low, high, limit),
                 )
             ]
-        return [key for key in found if key[1:].startswith(wanted)]
+        return [key for key in keys if key[1:].startswith(wanted)]
 
     def feeds_with_prefix(self, prefix: str, limit: int) -> list[FeedId]:
         """Return up to ``limit`` stored feeds that start with ``prefix``; ``@`` is optional."""
@@ -472,8 +474,8 @@ class Log:
     def damage(self) -> str:
         """Check the whole file; return a description of its damage, empty if there is none."""
         with self._readers.lend() as db:
-            found = [str(words) for (words,) in db.execute("PRAGMA quick_check(3)")]
-        return "" if found == ["ok"] else "; ".join(found)
+            findings = [str(finding) for (finding,) in db.execute("PRAGMA quick_check(3)")]
+        return "" if findings == ["ok"] else "; ".join(findings)
 
     def close(self) -> None:
         """Close the reading connections."""

@@ -32,7 +32,7 @@ CLOCK_MS_MIN = 1_767_225_600_000
 OWN_MAX = 20
 """Newest own messages that are examined."""
 OWN_AHEAD_MS_MIN = 60_000
-"""A clock that is set back by less was about right."""
+"""How far ahead of now an own message must claim to be to count as from the future."""
 EVERY_BYTE = 1 << 30
 
 _find_claimed = re.compile(rb'"timestamp":([-+.0-9Ee]+)').search
@@ -49,7 +49,7 @@ def is_behind(log: Log, own: FeedId | None, now_ms: float) -> bool:
 
 
 def ahead_ms(log: Log, own: FeedId | None, now_ms: float) -> float:
-    """Return by how much this clock seems to be ahead of those of others, 0 if it does not.
+    """Return by how much the local clock seems to be ahead of other people's, 0 if it does not.
 
     Only recently received messages count.
     """
@@ -101,8 +101,8 @@ def _lately(log: Log, own: FeedId | None) -> Iterator[tuple[FeedId, float, float
 
 def _claimed_ms(data: bytes) -> float:
     """Return a message's claimed timestamp; 0 if its text is corrupt."""
-    found = _find_claimed(data)
+    match = _find_claimed(data)
     try:
-        return float(found[1]) if found else 0.0
+        return float(match[1]) if match else 0.0
     except ValueError:
         return 0.0

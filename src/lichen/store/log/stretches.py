@@ -17,17 +17,17 @@ Stretches = tuple[Unaudited, ...]
 
 def possible(read: Iterable[Unaudited], clock: Mapping[FeedId, int]) -> Iterator[Unaudited]:
     """Clamp stored ranges to their feeds; a corrupt range extends to the feed's end."""
-    for each in read:
-        newest = clock.get(each.feed, 0)
-        if each.first <= newest:
-            last = each.last if each.first <= each.last <= newest else newest
-            yield Unaudited(each.feed, max(each.first, 1), last, each.source)
+    for stretch in read:
+        newest = clock.get(stretch.feed, 0)
+        if stretch.first <= newest:
+            last = stretch.last if stretch.first <= stretch.last <= newest else newest
+            yield Unaudited(stretch.feed, max(stretch.first, 1), last, stretch.source)
 
 
 def with_stretches(
     held: Mapping[FeedId, Stretches], added: Iterable[Unaudited]
 ) -> dict[FeedId, Stretches]:
-    """Return the new ranges of the feeds to which ranges are added."""
+    """Return all ranges, ``held`` and ``added``, of each feed that occurs in ``added``."""
     changed: dict[FeedId, Stretches] = {}
     for new in added:
         feed = new.feed
@@ -48,17 +48,17 @@ def with_stretches(
 def without(stretches: Stretches, first: int, last: int) -> Stretches:
     """Return the ranges without messages ``first`` to ``last``."""
     left: list[Unaudited] = []
-    for each in stretches:
-        if each.last < first or last < each.first:
-            left.append(each)
+    for stretch in stretches:
+        if stretch.last < first or last < stretch.first:
+            left.append(stretch)
             continue
-        if each.first < first:
-            left.append(Unaudited(each.feed, each.first, first - 1, each.source))
-        if last < each.last:
-            left.append(Unaudited(each.feed, last + 1, each.last, each.source))
+        if stretch.first < first:
+            left.append(Unaudited(stretch.feed, stretch.first, first - 1, stretch.source))
+        if last < stretch.last:
+            left.append(Unaudited(stretch.feed, last + 1, stretch.last, stretch.source))
     return tuple(left)
 
 
 def count(stretches: Iterable[Stretches]) -> int:
     """Return how many messages the stretches of several feeds hold."""
-    return sum(each.last - each.first + 1 for some in stretches for each in some)
+    return sum(stretch.last - stretch.first + 1 for of_feed in stretches for stretch in of_feed)

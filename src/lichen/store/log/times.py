@@ -56,7 +56,7 @@ def wall_clock_ms() -> float:
 
 
 def later(ms: float, steps: int) -> float:
-    """Return the time so many steps after another."""
+    """Return the time ``steps`` after ``ms``; a millisecond has ``RECEIVED_STEPS_PER_MS`` steps."""
     return (round(ms * RECEIVED_STEPS_PER_MS) + steps) / RECEIVED_STEPS_PER_MS
 
 
@@ -78,9 +78,9 @@ def kept_times(earlier: Iterable[float | None], last_ms: float, now_ms: float) -
 
 def received_ms(ahead: Sequence[Ahead], number: int, noted_ms: float) -> float:
     """Return the corrected receive time of a message."""
-    for each in ahead:
-        if each.first <= number <= each.last:
-            return each.received_ms(number)
+    for correction in ahead:
+        if correction.first <= number <= correction.last:
+            return correction.received_ms(number)
     return noted_ms
 
 
@@ -90,19 +90,23 @@ def with_ahead(ahead: Sequence[Ahead], first: int, last: int, first_ms: float) -
     ``last`` is the newest message. Existing ranges stay separate, because recorded times increase
     only within each.
     """
-    kept: list[Ahead] = []
+    corrections: list[Ahead] = []
     starts = {first}
-    for each in ahead:
-        if each.first < first:
-            kept.append(Ahead(each.first, min(each.last, first - 1), each.first_ms))
-        starts |= {number for number in (each.first, each.last + 1) if first < number <= last}
+    for correction in ahead:
+        if correction.first < first:
+            corrections.append(
+                Ahead(correction.first, min(correction.last, first - 1), correction.first_ms)
+            )
+        starts |= {
+            number for number in (correction.first, correction.last + 1) if first < number <= last
+        }
     parts = sorted(starts)
     ends = [start - 1 for start in parts[1:]] + [last]
-    kept += [
+    corrections += [
         Ahead(start, end, later(first_ms, start - first))
         for start, end in zip(parts, ends, strict=True)
     ]
-    return tuple(kept)
+    return tuple(corrections)
 
 
 def last_no_at(ahead: Sequence[Ahead], last_no: int, at_ms: float, noted: Noted) -> int:
@@ -110,14 +114,14 @@ def last_no_at(ahead: Sequence[Ahead], last_no: int, at_ms: float, noted: Noted)
 
     A recorded time still finds its message after a correction, since a program may resume from it.
     """
-    for each in ahead:
-        numbers = range(each.first, each.last + 1)
-        place = bisect_right(numbers, at_ms, key=lambda no: noted(no, each.last)[1])
-        before_no = each.first - 1
+    for correction in ahead:
+        numbers = range(correction.first, correction.last + 1)
+        index = bisect_right(numbers, at_ms, key=lambda no: noted(no, correction.last)[1])
+        before_no = correction.first - 1
         before_ms = -math.inf
-        if place:
-            before_no, before_ms = noted(numbers[place - 1], each.last)
-        after_ms = noted(numbers[place], each.last)[1] if place < len(numbers) else math.inf
+        if index:
+            before_no, before_ms = noted(numbers[index - 1], correction.last)
+        after_ms = noted(numbers[index], correction.last)[1] if index < len(numbers) else math.inf
         # To get what precedes a message, programs ask for the time just before its own.
         if at_ms == before_ms or math.nextafter(at_ms, math.inf) == after_ms:
             return before_no

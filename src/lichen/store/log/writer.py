@@ -142,10 +142,10 @@ class LogWriter:
             feed_nos = {**log._feed_nos, **new_feeds} if new_feeds else log._feed_nos
             rows: list[LogRow] = [
                 (
-                    number + place, feed_nos[message.author], message.sequence,
+                    number + offset, feed_nos[message.author], message.sequence,
                     msg_key_bytes(message.key), next(times), message.data,
                 )
-                for place, message in enumerate(messages, 1)
+                for offset, message in enumerate(messages, 1)
             ]  # fmt: skip
             self._db.executemany("INSERT INTO messages VALUES(?,?,?,?,?,?)", rows)
             self._db.executemany(
@@ -165,7 +165,7 @@ class LogWriter:
 
     def _times(self, messages: Sequence[Kept], now_ms: float) -> Iterator[float]:
         if earlier := self._log.earlier_ms:
-            known = [earlier.pop((each.author, each.sequence), None) for each in messages]
+            known = [earlier.pop((message.author, message.sequence), None) for message in messages]
             return kept_times(known, self._last_ms, now_ms)
         last_step = round(self._last_ms * RECEIVED_STEPS_PER_MS)
         first = max(round(now_ms * RECEIVED_STEPS_PER_MS), last_step + 1)
@@ -186,10 +186,12 @@ class LogWriter:
             return
         log = self._log
         own = self.meta("own")
-        found = correct_receive_times(log, None if own is None else FeedId(own.decode()), now_ms)
-        self.is_clock_wrong = found is None
-        if found is not None:
-            first, ahead = found
+        correction = correct_receive_times(
+            log, None if own is None else FeedId(own.decode()), now_ms
+        )
+        self.is_clock_wrong = correction is None
+        if correction is not None:
+            first, ahead = correction
             self.flush()  # see ``FoldEngine.fold_again``
             fold_again((first, log.last_no))
             self.set_meta(ahead=encode_ahead(ahead))
@@ -208,7 +210,7 @@ class LogWriter:
         self._remember_stretches(changed)
 
     def numbers_from(self, feed: FeedId, sequence: int) -> list[int]:
-        """Return the ``received_no`` of a feed's messages from one on."""
+        """Return the ``received_no`` of a feed's messages from ``sequence`` on."""
         rows = self._db.execute(
             "SELECT received_no FROM messages WHERE feed_no = ? AND sequence >= ?"
             " ORDER BY sequence",
@@ -217,7 +219,11 @@ class LogWriter:
         return [number for (number,) in rows]
 
     def newest_but(self, feed: FeedId, sequence: int) -> tuple[int, MsgId] | None:
-        """Return number and key of the newest message that would survive this truncation."""
+        """Return ``received_no`` and key of the newest message that a truncation would leave.
+
+        The truncation deletes the messages of ``feed`` from ``sequence`` on. Returns None if the
+        log would be empty.
+        """
         row = self._db.execute(
             "SELECT received_no, key FROM messages WHERE feed_no <> ? OR sequence < ?"
             " ORDER BY received_no DESC LIMIT 1",
@@ -268,8 +274,8 @@ class LogWriter:
 
     def meta(self, name: str) -> bytes | None:
         """Return one item of the log's metadata."""
-        found: bytes | None = self._db.execute("SELECT value FROM meta WHERE name = ?", (name,)).get
-        return found
+        value: bytes | None = self._db.execute("SELECT value FROM meta WHERE name = ?", (name,)).get
+        return value
 
     def set_meta(self, **facts: bytes) -> None:
         """Write items of the log's metadata, durably."""
@@ -291,11 +297,11 @@ class LogWriter:
             number = feed_nos[feed]
             before = self._log._unaudited.get(feed, ())
             firsts = {stretch.first for stretch in stretches}
-            gone += [(number, each.first) for each in before if each.first not in firsts]
+            gone += [(number, stretch.first) for stretch in before if stretch.first not in firsts]
             rows += [
-                (number, each.first, each.last, each.source)
-                for each in stretches
-                if each not in before
+                (number, stretch.first, stretch.last, stretch.source)
+                for stretch in stretches
+                if stretch not in before
             ]
         self._db.executemany("DELETE FROM unaudited WHERE feed_no = ? AND first = ?", gone)
         self._db.executemany("INSERT OR REPLACE INTO unaudited VALUES(?,?,?,?)", rows)

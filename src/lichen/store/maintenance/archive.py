@@ -25,7 +25,7 @@ _BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
 
 
 def file_entry(name: str, size: int) -> bytes:
-    """Return what precedes a file in the plain text of a backup."""
+    """Return the header that precedes a file in the plain text of a backup."""
     return _ENTRY.pack(len(name), size) + name.encode()
 
 

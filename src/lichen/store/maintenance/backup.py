@@ -116,8 +116,8 @@ class Backup:
 
     def _refuse_inside(self, to: Path) -> None:
         if to.resolve().is_relative_to(self._directory.resolve()):
-            words = N_("A backup inside {path} would be lost with it.", path=self._directory)
-            raise BackupRefused(words, OTHER_PLACE_HINT)
+            message = N_("A backup inside {path} would be lost with it.", path=self._directory)
+            raise BackupRefused(message, OTHER_PLACE_HINT)
 
     def _make_folder(self) -> bool:
         """Create the folder, or check that it is empty; return whether it was created."""
@@ -143,10 +143,10 @@ class Backup:
             files[name] = hash_file(self._to / name, file.format)
         blobs = 0
         blob_bytes = 0
-        found = list(find_blobs(self._directory / BLOBS_FOLDER))
-        for number, (_, path, size) in enumerate(found):
+        blob_files = list(find_blobs(self._directory / BLOBS_FOLDER))
+        for number, (_, path, size) in enumerate(blob_files):
             if number % BLOBS_AT_ONCE == 0:
-                yield Progress("blobs", number, len(found))
+                yield Progress("blobs", number, len(blob_files))
             if self._copy_blob(path):
                 blobs, blob_bytes = blobs + 1, blob_bytes + size
         if self._has_secret:
@@ -209,8 +209,8 @@ class Backup:
             errors = structure_errors(path, SCHEMAS[name], is_quick=False)
             hint = N_("Nothing was backed up. Run: lichen fsck --heal")
         if errors:
-            words = N_("{path} is damaged: {words}", path=self._directory / name, words=errors[0])
-            raise BackupRefused(words, hint)
+            message = N_("{path} is damaged: {words}", path=self._directory / name, words=errors[0])
+            raise BackupRefused(message, hint)
         with closing(open_for_inspection(path)) as db:
             return BackupFile(path.stat().st_size, "", db.pragma("user_version"))
 

@@ -97,8 +97,8 @@ class Check:
             errors = structure_errors(path, schema, is_quick=is_quick)
             if name == LOCAL_FILE and not errors:
                 errors = _local_errors(path)
-            for words in errors:
-                self._found(Damage(schema.name, words))
+            for error in errors:
+                self._found(Damage(schema.name, error))
         yield Progress("structure", len(SCHEMAS), len(SCHEMAS))
 
     def _log(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
@@ -132,8 +132,8 @@ class Check:
             self._found(Damage("log", N_("it does not record whose it is")))
         count: int = db.execute("SELECT count(*) FROM messages INDEXED BY messages_by_feed").get
         last = last_number(db, path)
-        given = facts.get("last_no", 0)
-        if not isinstance(given, int) or not is_possible(last, count, given):
+        cut_no = facts.get("last_no", 0)
+        if not isinstance(cut_no, int) or not is_possible(last, count, cut_no):
             self._found(Damage("log", N_("a message has a number that was never assigned")))
 
     def _has_wrong_owner(self, own: object, feeds: set[FeedId]) -> bool:
@@ -240,10 +240,10 @@ class Check:
 
     def _hash_blobs(self) -> Iterator[Progress]:
         folder = self._directory / BLOBS_FOLDER
-        found = list(find_blobs(folder))
-        for number, (blob, path, _) in enumerate(found):
+        blob_files = list(find_blobs(folder))
+        for number, (blob, path, _) in enumerate(blob_files):
             if number % BLOBS_PER_PROGRESS == 0:
-                yield Progress("blobs", number, len(found))
+                yield Progress("blobs", number, len(blob_files))
             try:
                 with path.open("rb") as file:
                     is_whole = hashlib.file_digest(file, "sha256").digest() == blob_key_bytes(blob)
@@ -253,20 +253,22 @@ class Check:
                 is_whole = False
             self.report.blobs += 1
             if not is_whole:
-                words = N_("the content of the file does not match this blob")
-                self._found(Damage("blob", words, blob=blob))
-        yield Progress("blobs", len(found), len(found))
+                reason = N_("the content of the file does not match this blob")
+                self._found(Damage("blob", reason, blob=blob))
+        yield Progress("blobs", len(blob_files), len(blob_files))
 
-    def _feed_damage(self, feed: FeedId, sequence: int, words: str) -> None:
+    def _feed_damage(self, feed: FeedId, sequence: int, reason: str) -> None:
         """Record only the first damage of a feed."""
         if feed not in self._named:
             self._named.add(feed)
-            self._found(Damage("feed", words, feed, sequence))
+            self._found(Damage("feed", reason, feed, sequence))
 
     def _drop(self, feed: FeedId) -> None:
         self._named.discard(feed)
-        found = self.report.damages
-        self.report.damages = [each for each in found if each.place != "feed" or each.feed != feed]
+        damages = self.report.damages
+        self.report.damages = [
+            damage for damage in damages if damage.place != "feed" or damage.feed != feed
+        ]
 
     def _found(self, damage: Damage) -> None:
         if len(self.report.damages) < DAMAGES_MAX:

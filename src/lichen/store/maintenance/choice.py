@@ -17,7 +17,7 @@ CLOCK_ERROR_S_MAX = 3600
 
 
 class Candidate(msgspec.Struct, frozen=True):
-    """A backup. ``own_sequence`` is None if it was not or cannot be read."""
+    """A backup to choose from. ``own_sequence`` is None if the backup was not or cannot be read."""
 
     path: Path
     created_ms: float
@@ -36,15 +36,15 @@ def rank(candidates: Sequence[Candidate]) -> list[Candidate]:
     An unreadable one that is newer than all readable ones is probably the best. It comes first, so
     that its restore reports the fault and the owner decides.
     """
-    readable = [each for each in candidates if each.own_sequence is not None]
+    readable = [backup for backup in candidates if backup.own_sequence is not None]
     now_s = time.time()
-    future = [each for each in readable if is_in_future(each.created_ms / 1000, now_s)]
-    believable = [each for each in readable if each not in future] or readable
-    newest_ms = max((each.created_ms for each in believable), default=-math.inf)
+    future = [backup for backup in readable if is_in_future(backup.created_ms / 1000, now_s)]
+    believable = [backup for backup in readable if backup not in future] or readable
+    newest_ms = max((backup.created_ms for backup in believable), default=-math.inf)
 
-    def merit(each: Candidate) -> tuple[float, int, bool, float]:
-        unknown = math.inf if each.created_ms > newest_ms else -1
-        own = unknown if each.own_sequence is None else each.own_sequence
-        return own, each.messages if future else 0, each not in future, each.created_ms
+    def merit(backup: Candidate) -> tuple[float, int, bool, float]:
+        unknown = math.inf if backup.created_ms > newest_ms else -1
+        own = unknown if backup.own_sequence is None else backup.own_sequence
+        return own, backup.messages if future else 0, backup not in future, backup.created_ms
 
     return sorted(candidates, key=merit, reverse=True)

@@ -112,10 +112,10 @@ class FoundBackup(msgspec.Struct, frozen=True):
 
 def find_backups(folder: Path) -> list[FoundBackup]:
     """Return the encrypted backups in a folder and its subfolders, newest first."""
-    found = [_look_at(folder)]
+    backups = [_look_at(folder)]
     with suppress(OSError):
-        found += map(_look_at, sorted(folder.iterdir()))
-    return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
+        backups += map(_look_at, sorted(folder.iterdir()))
+    return sorted(filter(None, backups), key=lambda backup: backup.created_ms, reverse=True)
 
 
 def remove_backup(path: Path, identity: Identity) -> None:
@@ -123,10 +123,10 @@ def remove_backup(path: Path, identity: Identity) -> None:
 
     If that is interrupted, the identity's next backup deletes the rest.
     """
-    found = _look_at(path)
+    backup = _look_at(path)
     unfinished = _unfinished_folder(path.parent, identity)
     own = [
-        each for each in parts.find_parts(path) if found and parts.is_part_of(each, found.header)
+        file for file in parts.find_parts(path) if backup and parts.is_part_of(file, backup.header)
     ]
     own += _companions(path)
     if set(own) == set(path.iterdir()) and not unfinished.exists():
@@ -146,15 +146,15 @@ def has_written_backups(folder: Path) -> bool:
 def _written_folders(folder: Path) -> list[Path]:
     """Return the subfolders that have the generated name of a backup, finished or not."""
     return [
-        each
-        for each in folder.iterdir()
-        if _FINISHED.fullmatch(each.name) or each.name.startswith(_UNFINISHED)
-        if each.is_dir() and not each.is_symlink()
+        path
+        for path in folder.iterdir()
+        if _FINISHED.fullmatch(path.name) or path.name.startswith(_UNFINISHED)
+        if path.is_dir() and not path.is_symlink()
     ]
 
 
 def remove_all_backups(folder: Path) -> None:
-    """Delete the backups in a folder that is one identity's alone. Raises ``OSError``.
+    """Delete the backups in a folder that only one identity uses. Raises ``OSError``.
 
     Other files stay, and so does a backup that the owner has renamed.
     """
@@ -171,9 +171,9 @@ def _files_of(backup: Path) -> list[Path]:
 def _companions(folder: Path) -> list[Path]:
     """Return the files that a backup with shared files has beside its parts."""
     return [
-        each
-        for each in folder.iterdir()
-        if JOURNAL_NAME.fullmatch(each.name) or NEEDS_NAME.fullmatch(each.name)
+        path
+        for path in folder.iterdir()
+        if JOURNAL_NAME.fullmatch(path.name) or NEEDS_NAME.fullmatch(path.name)
     ]
 
 
@@ -219,8 +219,8 @@ class EncryptedBackup(Backup):
         self._identity = identity
         self._part_bytes_max = part_bytes_max
         self._unfinished = _unfinished_folder(folder, identity)
-        made = moment_at(now_ms / 1000).strftime("%Y-%m-%d-%H%M")
-        self.path = folder / f"lichen-{made}-{salt[:4].hex()}"
+        date = moment_at(now_ms / 1000).strftime("%Y-%m-%d-%H%M")
+        self.path = folder / f"lichen-{date}-{salt[:4].hex()}"
 
     def run(self) -> Iterator[Progress]:
         """Make and verify the backup. On ``StoreError`` nothing of it is left."""
@@ -318,7 +318,7 @@ class BackupKind(Protocol):
     def __call__(
         self, directory: Path, folder: Path, identity: Identity, *, program: str, now_ms: float
     ) -> EncryptedBackup:
-        """Return the backup, which has not run yet."""
+        """Return a backup that has not run yet."""
 
 
 class Verification:
@@ -335,7 +335,7 @@ class Verification:
         self.manifest = yield from self.open().verify()
 
     def open(self) -> ArchiveReader:
-        """Begin a pass over the backup; all passes read the same one."""
+        """Return a new reader of the backup, for one pass over its files."""
         if self._found is None:
             raise no_backup(self._path)
         header = self._found.header
@@ -355,29 +355,31 @@ def rank_backups(
 
     If there is a choice, each encrypted one is read completely, since its manifest comes last.
     """
-    own = [each for each in found if each.belongs_to(identity) or not each.is_readable]
+    own = [backup for backup in found if backup.belongs_to(identity) or not backup.is_readable]
     if len(own) == 1 and not plain:
         return [Candidate(own[0].path, own[0].created_ms)]
-    return rank([*(_read_candidate(each, identity) for each in own), *plain])
+    return rank([*(_read_candidate(backup, identity) for backup in own), *plain])
 
 
 def earlier_backup(backup: Path, identity: Identity) -> Path | None:
     """Return the identity's best intact backup among the older ones in the same folder. Blocks."""
-    older = dropwhile(lambda each: each.path != backup, find_backups(backup.parent))
+    older = dropwhile(lambda other: other.path != backup, find_backups(backup.parent))
     next(older, None)  # the backup itself
-    ranked = rank([_read_candidate(each, identity) for each in older])
-    return next((each.path for each in ranked if each.own_sequence is not None), None)
+    ranked = rank([_read_candidate(other, identity) for other in older])
+    return next(
+        (candidate.path for candidate in ranked if candidate.own_sequence is not None), None
+    )
 
 
-def _read_candidate(found: FoundBackup, identity: Identity) -> Candidate:
-    check = Verification(found.path, identity)
+def _read_candidate(backup: FoundBackup, identity: Identity) -> Candidate:
+    check = Verification(backup.path, identity)
     try:
         for _ in check.run():
             pass
     except StoreError:
-        return Candidate(found.path, found.created_ms)
+        return Candidate(backup.path, backup.created_ms)
     return Candidate(
-        found.path, found.created_ms, check.manifest.own_sequence, check.manifest.messages
+        backup.path, backup.created_ms, check.manifest.own_sequence, check.manifest.messages
     )
 
 
@@ -391,8 +393,8 @@ class EncryptedRestore(Restore):
     def __init__(
         self, path: Path, directory: Path, identity: Identity, neighbour: Path | None = None
     ) -> None:
-        found = find_backups(path)
-        ranked = rank_backups(found, identity) or found
+        backups = find_backups(path)
+        ranked = rank_backups(backups, identity) or backups
         super().__init__(ranked[0].path if ranked else path, directory)
         self._path = path
         self._neighbour = neighbour

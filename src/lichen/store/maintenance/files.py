@@ -22,11 +22,17 @@ VIEWS_FILE = "views.db"
 SECRET_FILE = "secret"  # noqa: S105 (its name)
 HOSTING_FOLDER = "hosting"
 HOST_FOLDERS = (HOSTING_FOLDER, "devices")
-"""What the restore of a host can add. Devices come only with the last backup before a move."""
+"""The folders that the restore of a host can add.
+
+Devices come only with the last backup before a move.
+"""
 RESTORING_FILE = "restoring"
 """Exists from before the first step of a restore until after its last."""
 RESTORED_FILE = "restored"
-"""What that file is then renamed to. A pub learns from it that its database may be an old copy."""
+"""The name that ``RESTORING_FILE`` gets when the restore is complete.
+
+A pub learns from this file that its database may be an old copy.
+"""
 SCHEMAS: Mapping[str, Schema] = {
     LOG_FILE: LOG_SCHEMA,
     LOCAL_FILE: LOCAL_SCHEMA,
@@ -40,7 +46,7 @@ ERRORS_REPORTED_MAX = 10
 def open_for_inspection(path: Path) -> apsw.Connection:
     """Open a database read-only, even on read-only media.
 
-    There it raises ``NotWritable`` if the file has a write-ahead log, which would be ignored.
+    On such media, raises ``NotWritable`` if the file has a write-ahead log, which would be ignored.
     """
     db = connect(path)
     try:
@@ -76,9 +82,9 @@ def structure_errors(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
         return []
     try:
         with closing(open_for_inspection(path)) as db:
-            found_id = db.pragma("application_id")
+            application_id = db.pragma("application_id")
             version = db.pragma("user_version")
-            if found_id != schema.application_id and path.stat().st_size > 0:
+            if application_id != schema.application_id and path.stat().st_size > 0:
                 return [N_("it is not a {name} file of this program", name=schema.name)]
             if schema.is_newer(version):
                 return [N_("it was written by a newer version of this program")]
@@ -105,13 +111,13 @@ def _is_other(db: apsw.Connection, schema: Schema, version: int) -> bool:
     """Return whether the columns differ from the format's, which SQLite does not check."""
     if not 0 < version <= schema.version:
         return True
-    with closing(apsw.Connection(":memory:")) as made:
+    with closing(apsw.Connection(":memory:")) as reference:
         for step in schema.steps[:version]:
-            made.execute(step)
-        wanted = _columns(made)
+            reference.execute(step)
+        wanted = _columns(reference)
         for step in schema.steps[version:]:
-            made.execute(step)
-        return _columns(made) & _columns(db) != wanted
+            reference.execute(step)
+        return _columns(reference) & _columns(db) != wanted
 
 
 def _columns(db: apsw.Connection) -> set[tuple[str, str]]:

@@ -19,8 +19,8 @@ def close_friend_links(path: Path) -> int:
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
         saved = db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)).get
         links = json.loads(saved or "[]")
-        usable = [each for each in links if each.get("link") or each.get("awaits")]
-        for each in usable:
-            each.update(link="", awaits=None)
+        usable = [link for link in links if link.get("link") or link.get("awaits")]
+        for link in usable:
+            link.update(link="", awaits=None)
         db.execute("UPDATE settings SET value = ? WHERE name = ?", (json.dumps(links), SETTING))
     return len(usable)

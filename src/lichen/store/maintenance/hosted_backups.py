@@ -10,13 +10,16 @@ MEMBERS_PATTERN = "lichen-members-*"
 
 
 def find_hosted_backups(folder: Path, identity: Identity) -> list[FoundBackup]:
-    """Return the backups that a host has made of a member, in its backup folder or their own."""
+    """Return the backups that a host has made of the member ``identity``.
+
+    ``folder`` is the host's backup folder, or the folder in it that matches ``MEMBERS_PATTERN``.
+    """
     roots = [folder] if folder.match(MEMBERS_PATTERN) else folder.glob(MEMBERS_PATTERN)
-    places = [place for root in roots for place in root.glob("*")]
-    found = (each for place in places for each in find_backups(place))
-    return [each for each in found if each.belongs_to(identity)]
+    member_folders = [path for root in roots for path in root.glob("*")]
+    backups = (backup for path in member_folders for backup in find_backups(path))
+    return [backup for backup in backups if backup.belongs_to(identity)]
 
 
 def has_hosted_backups(folder: Path) -> bool:
-    """Return whether a folder is that of a host's members, or has one in it."""
+    """Return whether a folder holds the backups of a host's members, or has such a subfolder."""
     return folder.match(MEMBERS_PATTERN) or any(folder.glob(MEMBERS_PATTERN))

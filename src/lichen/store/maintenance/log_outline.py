@@ -39,7 +39,7 @@ _Order = tuple[list[int], list[int], list[int]]
 
 
 class LogOutline(msgspec.Struct, frozen=True):
-    """What it takes to put a log together again."""
+    """The data from which ``rebuild_log`` restores a log, apart from the messages themselves."""
 
     tables: dict[str, list[tuple[Any, ...]]]
     stretches: dict[int, list[bytes]]
@@ -175,8 +175,8 @@ def rebuild_log(outline: LogOutline, folder: Path, to: Path) -> Generator[Progre
             yield Progress("log.db", done, len(numbers))
             rows = []
             for number, feed_no, step in islice(order, ROWS_AT_ONCE):
-                if found := next(feeds[feed_no], None):
-                    sequence, (key, data) = found
+                if message := next(feeds[feed_no], None):
+                    sequence, (key, data) = message
                     at_ms = step / RECEIVED_STEPS_PER_MS
                     rows.append((number, feed_no, sequence, key, at_ms, data))
                 else:

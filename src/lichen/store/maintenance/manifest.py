@@ -76,12 +76,12 @@ def find_plain_backups(folder: Path) -> dict[Path, Manifest]:
     """Return the folder if it is an unencrypted backup, or else such backups inside it."""
     with suppress(StoreError):  # other programs have files of that name, too
         return {folder: read_manifest(folder)}
-    found = {}
+    manifests = {}
     with suppress(OSError):
         for path in filter(has_manifest, folder.iterdir()):
             with suppress(StoreError):
-                found[path] = read_manifest(path)
-    return found
+                manifests[path] = read_manifest(path)
+    return manifests
 
 
 def parse_manifest(data: bytes, folder: Path) -> Manifest:
@@ -155,11 +155,11 @@ def using_folder(folder: Path, hint: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        words = phrase_of((error.strerror or str(error)).lower())
+        reason = phrase_of((error.strerror or str(error)).lower())
         raise BackupRefused(
-            N_("The folder {path} cannot be used: {words}.", path=folder, words=words), hint
+            N_("The folder {path} cannot be used: {words}.", path=folder, words=reason), hint
         ) from error
 
 
 sync = flush_file
-"""The released name, which programs may import."""
+"""The released name of ``flush_file``, which programs may import."""

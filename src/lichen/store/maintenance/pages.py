@@ -51,7 +51,7 @@ def _begins_page(sample: bytes, offset: int, page_bytes: int) -> bool:
 
 
 def fit_pages(path: Path, schema: Schema) -> None:
-    """Rewrite a closed database with the page size of its place, if it has another one.
+    """Rewrite a closed database with the page size of ``page_bytes_at``, if it has another one.
 
     The file keeps its pages if SQLite cannot rewrite it, as on a disk without room for a second
     copy: the size only affects costs. Raises ``OSError``.

@@ -114,12 +114,12 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
                 _check_place(path, read_header(file), header, number)
                 tag = yield from _read_records(file, key, header.encode(number))
         except FileNotFoundError as error:
-            words = N_("The backup is incomplete: {path} is missing.", path=path)
-            raise BackupDamaged(path, words) from error
+            message = N_("The backup is incomplete: {path} is missing.", path=path)
+            raise BackupDamaged(path, message) from error
         except OSError as error:
             reason = phrase_of(reason_of(error))
-            words = N_("{path} cannot be read: {words}.", path=path, words=reason)
-            raise BackupRefused(words, reconnect_hint(folder)) from error
+            message = N_("{path} cannot be read: {words}.", path=path, words=reason)
+            raise BackupRefused(message, reconnect_hint(folder)) from error
         if tag == _END_OF_BACKUP:
             return
 
@@ -149,10 +149,10 @@ def is_part_of(path: Path, header: Header | None) -> bool:
         return False
     try:
         with path.open("rb") as file:
-            found, number = read_header(file)
+            part_header, number = read_header(file)
     except BackupDamaged:
         return path.stat().st_size == 0
-    return found == header and path == _part_path(path.parent, number)
+    return part_header == header and path == _part_path(path.parent, number)
 
 
 def reconnect_hint(folder: Path) -> str:
@@ -208,19 +208,19 @@ def _read_record(file: BinaryIO, state: _State, clear: bytes) -> tuple[bytes, in
 def _read(file: BinaryIO, size: int) -> bytes:
     data = file.read(size)
     if len(data) < size:
-        words = N_("The backup is incomplete: {path} is cut off.", path=file.name)
-        raise BackupDamaged(Path(file.name), words)
+        message = N_("The backup is incomplete: {path} is cut off.", path=file.name)
+        raise BackupDamaged(Path(file.name), message)
     return data
 
 
-def _check_place(path: Path, found: tuple[Header, int], header: Header, number: int) -> None:
-    if found[0] != header:
-        words = N_("{path} and the parts before it belong to different backups.", path=path)
-        raise BackupDamaged(path, words)
-    if found[1] != number:
-        words = N_(
+def _check_place(path: Path, actual: tuple[Header, int], header: Header, number: int) -> None:
+    if actual[0] != header:
+        message = N_("{path} and the parts before it belong to different backups.", path=path)
+        raise BackupDamaged(path, message)
+    if actual[1] != number:
+        message = N_(
             "The parts of the backup are out of order: {path} is part {number}.",
             path=path,
-            number=str(found[1]),
+            number=str(actual[1]),
         )
-        raise BackupDamaged(path, words)
+        raise BackupDamaged(path, message)

@@ -110,7 +110,7 @@ class Repair:
             )
             self._swap_log()
         views = {"views": VIEWS_FILE, "private": PRIVATE_FILE}
-        dropped = [name for place, name in views.items() if is_log_new or place in broken]
+        dropped = [name for kind, name in views.items() if is_log_new or kind in broken]
         for name in dropped:
             delete_database(self._directory / name)
         blobs = self._drop_blobs(damages)
@@ -192,10 +192,10 @@ class Repair:
         """Delete damaged blobs, so that they are fetched again."""
         damaged = {damage.blob for damage in damages if damage.blob is not None}
         folder = self._directory / BLOBS_FOLDER
-        found = [blob for blob, _, _ in find_blobs(folder) if blob in damaged]
-        for blob in found:
+        blobs = [blob for blob, _, _ in find_blobs(folder) if blob in damaged]
+        for blob in blobs:
             remove_blob_file(folder, blob)
-        return len(found)
+        return len(blobs)
 
 
 def note_changed_log(path: Path, *, is_guarded: bool, is_renumbered: bool) -> None:
@@ -221,10 +221,10 @@ def settle_audit(directory: Path, report: Report) -> None:
 
     The caller holds the directory's lock. A log of a format without audits is left alone.
     """
-    has_lost_log = any(each.place == "log" for each in report.damages)
+    has_lost_log = any(damage.place == "log" for damage in report.damages)
     if report.depth is not Depth.FULL or has_lost_log or report.omitted:
         return
-    damaged = [each.feed for each in report.damages if each.feed is not None]
+    damaged = [damage.feed for damage in report.damages if damage.feed is not None]
     with (
         writing(),
         closing(open_file(directory / LOG_FILE, flags=apsw.SQLITE_OPEN_READWRITE)) as db,

@@ -64,14 +64,14 @@ class Report(msgspec.Struct):
 
 
 class RestoredMove(msgspec.Struct, frozen=True, rename="camel"):
-    """What a restore has made of a host's last backup before a move to another computer."""
+    """What became of a host's last backup before a move to another computer, in a restore."""
 
     state: Literal["moved", "used", "read-only", "late"]
-    """Unless it is ``moved``, the backup was restored like any other."""
+    """Any state but ``moved`` means that the backup was restored like any other."""
     can_publish: bool = False
-    """The host need not wait for peers."""
+    """Whether the host may publish without waiting for peers."""
     unconfirmed: int = 0
-    """How many members must confirm their newest message all the same."""
+    """How many members must confirm their newest message in spite of the move."""
     certificates: tuple[str, ...] = ()
     """The copies of the host's own certificates, whose files this computer lacks."""
     interfaces: tuple[str, ...] = ()
@@ -148,9 +148,12 @@ class ReplayedJournal(msgspec.Struct, frozen=True):
 
     messages: int
     feeds: int
-    """Those that were not in the backup."""
+    """How many feeds the journals have added that were not in the backup."""
     messages_unread: int
-    """They are known to have existed. A damaged journal may have had more."""
+    """How many messages are known to have existed, but could not be read.
+
+    A damaged journal may have had more.
+    """
     pictures_unread: int
     is_damaged: bool
 
@@ -213,7 +216,7 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def can_publish(self) -> bool:
-        """Whether the host need not wait for peers."""
+        """Whether the host may publish without waiting for peers."""
         return self.move is not None and self.move.can_publish
 
     def describe(self, moment: Callable[[float], str] | None = None) -> list[str]:
@@ -233,12 +236,12 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
         damaged = N_("The journal of what came after the backup is damaged, cut off or missing.")
         pictures_unread = self.pictures_unread + journal.pictures_unread
         pictures = N_("Copies of pictures that could not be read: {count}.", count=pictures_unread)
-        found = (
+        counted = (
             (damaged, journal.is_damaged),
             (describe_unread(journal.messages_unread), journal.messages_unread),
             (pictures, pictures_unread),
         )
-        return [phrase for phrase, count in found if count]
+        return [phrase for phrase, count in counted if count]
 
     def _describe_members(self) -> list[str]:
         hosted = self.count - self.moved_out

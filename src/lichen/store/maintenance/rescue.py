@@ -107,14 +107,14 @@ class Rescue:
             validated = validator.validate(rows, checks_signatures=True)
             with immediate(new):
                 self._keep(new, validated)
-            for found in validated:
-                _, feed_no, sequence, *_ = found.row
+            for checked in validated:
+                _, feed_no, sequence, *_ = checked.row
                 self._newest_read[feed_no] = max(sequence, self._newest_read.get(feed_no, 0))
-                if found.message is None:
-                    self._put_aside(aside, found)
+                if checked.message is None:
+                    self._put_aside(aside, checked)
                     self._with_aside.add(feed_no)
                 else:
-                    self._newest_kept[found.message.author] = found.message.sequence
+                    self._newest_kept[checked.message.author] = checked.message.sequence
             yield Progress("rescue", rows[-1][0], last)
         self._find_missing(old, validator)
         with immediate(new):
@@ -137,24 +137,24 @@ class Rescue:
                 "SELECT feed_no, feed, max(sequence) FROM messages INDEXED BY messages_by_feed"
                 " JOIN feeds USING (feed_no) GROUP BY feed_no"
             ):
-                read = self._newest_read.get(feed_no, 0)
-                if isinstance(newest, int) and read < newest:
-                    missing += newest - read
-                    validator.ended.setdefault(feed, read + 1)
-                kept = self._newest_kept.get(feed, 0)
-                if feed_no in self._with_aside and kept < read:
-                    validator.ended.setdefault(feed, kept + 1)
+                newest_read = self._newest_read.get(feed_no, 0)
+                if isinstance(newest, int) and newest_read < newest:
+                    missing += newest - newest_read
+                    validator.ended.setdefault(feed, newest_read + 1)
+                newest_kept = self._newest_kept.get(feed, 0)
+                if feed_no in self._with_aside and newest_kept < newest_read:
+                    validator.ended.setdefault(feed, newest_kept + 1)
         self.result.unread = max(self.result.unread, missing)
 
     def _keep(self, new: apsw.Connection, validated: list[ValidatedRow]) -> None:
         rows = []
-        for found in validated:
-            message = found.message
+        for checked in validated:
+            message = checked.message
             if message is None:
                 continue
             self._last_no += 1
             step = later(self._last_ms, 1)
-            at_ms = received_ms(self._ahead, found.row[0], found.row[4])
+            at_ms = received_ms(self._ahead, checked.row[0], checked.row[4])
             self._last_ms = max(at_ms, step) if 0 < at_ms < 1e15 else step
             rows.append((
                 self._last_no, self._feed_no(new, message.author, message.format),
@@ -170,13 +170,13 @@ class Rescue:
             number = self._feed_nos[feed] = new.last_insert_rowid()
         return number
 
-    def _put_aside(self, aside: BinaryIO, found: ValidatedRow) -> None:
-        _, _, _, key, received_ms, data = found.row
-        reason = found.reason or Reason.NOT_JSON
+    def _put_aside(self, aside: BinaryIO, validated: ValidatedRow) -> None:
+        _, _, _, key, received_ms, data = validated.row
+        reason = validated.reason or Reason.NOT_JSON
         aside.write(_line(key, data, received_ms, reason.value))
         self.result.aside += 1
-        if found.author is not None:
-            self._counts[found.author] += 1
+        if validated.author is not None:
+            self._counts[validated.author] += 1
 
     def _keep_facts(self, old: apsw.Connection, new: apsw.Connection) -> None:
         """Copy the log's metadata, as far as it is valid.

@@ -77,7 +77,10 @@ NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, RESTORED_FILE, "config.toml"})
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
 
 MembersStep = Callable[[Path, Path], Generator[Progress, None, RestoredMembers | None]]
-"""Restores a host's members, given the backup and the folder, while that is still marked."""
+"""Restores a host's members, given the backup and the data folder.
+
+It runs while the data folder still has its ``RESTORING_FILE``.
+"""
 
 
 class Restore:
@@ -138,8 +141,8 @@ class Restore:
             if self.restore_members is not None:
                 self.members = yield from self.restore_members(self.backup, self._directory)
             if not os.path.isdir(self.backup):  # noqa: PTH112 (never raises)
-                words = N_("The disk with the backup was removed during the restore.")
-                raise BackupRefused(words, reconnect_hint(self.backup))
+                message = N_("The disk with the backup was removed during the restore.")
+                raise BackupRefused(message, reconnect_hint(self.backup))
             replace_file(self._mark, self._directory / RESTORED_FILE)
             flush_folder(self._directory)
 
@@ -165,14 +168,14 @@ class Restore:
     def _check_backup(self) -> Iterator[Progress]:
         """Check that the backup is intact."""
         files = self.manifest.files
-        for number, (name, kept) in enumerate(files.items()):
+        for number, (name, listed) in enumerate(files.items()):
             yield Progress("check", number, len(files))
             path = self.backup / name
             try:
-                found = hash_file(path, kept.format)
+                actual = hash_file(path, listed.format)
             except OSError as error:
                 raise BackupDamaged(path) from error
-            if found != kept:
+            if actual != listed:
                 raise BackupDamaged(path)
         if LOG_FILE not in files:  # a room's
             return
@@ -190,9 +193,9 @@ class Restore:
 
     def _is_left_over(self, name: str) -> bool:
         """Return whether an interrupted restore may have left a file; a secret must match."""
-        kept = self.manifest.files.get(SECRET_FILE)
-        if name == SECRET_FILE and kept is not None:
-            return hash_file(self._directory / name) == kept
+        listed_secret = self.manifest.files.get(SECRET_FILE)
+        if name == SECRET_FILE and listed_secret is not None:
+            return hash_file(self._directory / name) == listed_secret
         if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.partition("-")[0] in DATABASES:
             return True
         return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
@@ -239,11 +242,11 @@ class Restore:
         flush_folder(self._directory)
 
     def _copy_blobs(self) -> Iterator[Progress]:
-        found = list(find_blobs(self.backup / BLOBS_FOLDER))
-        self.blobs_missing = max(0, self.manifest.blobs - len(found))
-        for number, (_, path, _) in enumerate(found):
+        blob_files = list(find_blobs(self.backup / BLOBS_FOLDER))
+        self.blobs_missing = max(0, self.manifest.blobs - len(blob_files))
+        for number, (_, path, _) in enumerate(blob_files):
             if number % BLOBS_AT_ONCE == 0:
-                yield Progress("blobs", number, len(found))
+                yield Progress("blobs", number, len(blob_files))
             try:
                 data = path.read_bytes()
             except OSError:

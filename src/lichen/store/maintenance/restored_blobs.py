@@ -9,7 +9,7 @@ from lichen.system.files import link_or_copy, new_file, remove_file
 
 
 def blob_file(digest: bytes, directory: Path) -> Path:
-    """Return the place of the blob with a SHA-256 hash in a data folder."""
+    """Return the path of the blob with this SHA-256 hash in a data folder."""
     digits = digest.hex()
     return directory / BLOBS_FOLDER / "sha256" / digits[:2] / digits[2:]
 
@@ -17,18 +17,18 @@ def blob_file(digest: bytes, directory: Path) -> Path:
 def write_blob(digest: bytes, pieces: Iterable[bytes | memoryview], directory: Path) -> bool:
     """Write a blob, and return whether it is intact. A damaged one is not kept."""
     to = _free_place(digest, directory)
-    found = hashlib.sha256()
+    hasher = hashlib.sha256()
     with new_file(to) as file:
         for piece in pieces:
-            found.update(piece)
+            hasher.update(piece)
             file.write(piece)
-    if found.digest() != digest:
+    if hasher.digest() != digest:
         remove_file(to)
-    return found.digest() == digest
+    return hasher.digest() == digest
 
 
 def link_blob(digest: bytes, source: Path, directory: Path) -> bool:
-    """Link or copy a blob from the data folder ``source``, and return whether that has it."""
+    """Link or copy a blob from the data folder ``source``; return False if it is not there."""
     try:
         link_or_copy(blob_file(digest, source), _free_place(digest, directory))
     except FileNotFoundError:

@@ -24,7 +24,7 @@ from lichen.store.maintenance.shared_index import INDEX_FILE, SharedIndex
 
 
 class SharedBackup(EncryptedBackup):
-    """A backup that needs ``files``.
+    """An encrypted backup whose pictures are stored in the shared ``files``.
 
     With ``ends`` (see ``store_log``), its messages lie there too. Otherwise it has its own log.
     """
@@ -63,10 +63,10 @@ class SharedBackup(EncryptedBackup):
         yield from super()._encrypt(manifest)
 
     def _store_pictures(self) -> Iterator[Progress]:
-        found = list(find_blobs(self._directory / BLOBS_FOLDER))
-        for number, (blob, path, size) in enumerate(found):
+        blob_files = list(find_blobs(self._directory / BLOBS_FOLDER))
+        for number, (blob, path, size) in enumerate(blob_files):
             if number % BLOBS_AT_ONCE == 0:
-                yield Progress("blobs", number, len(found))
+                yield Progress("blobs", number, len(blob_files))
             digest = blob_key_bytes(blob)
             if key := self._files.store_picture(digest, path, size):
                 self._pictures[digest] = key

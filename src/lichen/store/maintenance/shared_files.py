@@ -105,10 +105,10 @@ class SharedFiles:
             except CryptoError, ValueError:
                 return
             needed.update(names[at : at + _NAME_BYTES] for at in range(0, len(names), _NAME_BYTES))
-        kept = {name.hex() for name in needed}
+        needed_names = {name.hex() for name in needed}
         for branch in list(self.path.glob("[0-9a-f]")):
             for file in list(branch.iterdir()):
-                if _is_own_name(file.name) and file.name not in kept:
+                if _is_own_name(file.name) and file.name not in needed_names:
                     remove_file(file)
             remove_if_empty(branch)
         remove_if_empty(self.path)
@@ -139,9 +139,12 @@ class SharedFiles:
 
 
 def find_shared_folder(backup: Path, name: str) -> Path | None:
-    """Return the shared files with a name, which lie in a folder above a backup or in it."""
+    """Return the folder ``name`` with shared files, or None if it is not found.
+
+    It is looked for in the backup's folder, and then in up to ``DEPTH_MAX`` folders above.
+    """
     above = (backup, *backup.resolve().parents[:DEPTH_MAX])
-    return next(filter(os.path.isdir, (each / name for each in above)), None)
+    return next(filter(os.path.isdir, (folder / name for folder in above)), None)
 
 
 def file_of(folder: Path, key: bytes) -> Path:
@@ -168,15 +171,15 @@ def _name_of(key: bytes) -> bytes:
 
 
 def _read_source(source: Path, digest: bytes) -> Iterator[bytes]:
-    found = hashlib.sha256()
+    hasher = hashlib.sha256()
     try:
         with source.open("rb") as file:
             while piece := file.read(parts.RECORD_BYTES_MAX):
-                found.update(piece)
+                hasher.update(piece)
                 yield piece
     except OSError as error:
         raise SourceDamagedError from error
-    if found.digest() != digest:
+    if hasher.digest() != digest:
         raise SourceDamagedError
 
 
@@ -185,8 +188,10 @@ def _folders_with(name: str, folder: Path, depth: int) -> Iterator[Path]:
         entries = list(os.scandir(folder))
     except PermissionError:  # such as lost+found: Lichen has written no backup there
         return
-    for each in entries:
-        if each.name == name:
+    for entry in entries:
+        if entry.name == name:
             yield folder
-        elif depth and each.is_dir(follow_symlinks=False) and not FOLDER_NAME.fullmatch(each.name):
-            yield from _folders_with(name, Path(each.path), depth - 1)
+        elif (
+            depth and entry.is_dir(follow_symlinks=False) and not FOLDER_NAME.fullmatch(entry.name)
+        ):
+            yield from _folders_with(name, Path(entry.path), depth - 1)

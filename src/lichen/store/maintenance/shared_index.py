@@ -1,4 +1,4 @@
-"""The index of a backup that shares files: the keys of those that its peer held."""
+"""The index of a backup that uses shared files: the keys of the files that the backup needs."""
 
 from pathlib import Path
 

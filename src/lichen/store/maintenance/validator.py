@@ -53,12 +53,12 @@ class Validator:
         chained = [self._chain(row) for row in rows]
         if not checks_signatures:
             return chained
-        messages = [found.message for found in chained if found.message is not None]
+        messages = [validated.message for validated in chained if validated.message is not None]
         bad = self._verify(messages)
-        return [self._settle(found, bad) for found in chained]
+        return [self._settle(validated, bad) for validated in chained]
 
     def bad_heads(self) -> Iterator[ChainedMessage]:
-        """Yield those newest messages of feeds that have invalid signatures."""
+        """Yield the newest message of each feed that has not ended, if its signature is invalid."""
         heads = [head for feed, head in self._heads.items() if feed not in self.ended]
         for start in range(0, len(heads), HEADS_AT_ONCE):
             together = heads[start : start + HEADS_AT_ONCE]
@@ -81,13 +81,13 @@ class Validator:
         if raw.author in self.ended:
             return ValidatedRow(row, raw.author, raw.sequence, reason=Reason.DEPENDS)
         state = self._states.get(raw.author)
-        found = feed_format.chain(raw, state)
-        if isinstance(found, Rejected):
+        chained = feed_format.chain(raw, state)
+        if isinstance(chained, Rejected):
             self.ended[raw.author] = 1 if state is None else state.sequence + 1
-            return ValidatedRow(row, raw.author, raw.sequence, reason=found.reason)
-        self._states[raw.author] = FeedState(found.sequence, found.key)
-        self._heads[raw.author] = found
-        return ValidatedRow(row, raw.author, raw.sequence, message=found)
+            return ValidatedRow(row, raw.author, raw.sequence, reason=chained.reason)
+        self._states[raw.author] = FeedState(chained.sequence, chained.key)
+        self._heads[raw.author] = chained
+        return ValidatedRow(row, raw.author, raw.sequence, message=chained)
 
     def _verify(self, messages: Sequence[ChainedMessage]) -> dict[FeedId, int]:
         """Return the first sequence with an invalid signature in each feed."""
@@ -104,11 +104,11 @@ class Validator:
                 bad.setdefault(message.author, message.sequence)
         return bad
 
-    def _settle(self, found: ValidatedRow, bad: Mapping[FeedId, int]) -> ValidatedRow:
-        message = found.message
+    def _settle(self, validated: ValidatedRow, bad: Mapping[FeedId, int]) -> ValidatedRow:
+        message = validated.message
         first = None if message is None else bad.get(message.author)
         if message is None or first is None or message.sequence < first:
-            return found
+            return validated
         self.ended[message.author] = first
         reason = Reason.SIGNATURE if message.sequence == first else Reason.DEPENDS
-        return ValidatedRow(found.row, found.author, found.sequence, reason=reason)
+        return ValidatedRow(validated.row, validated.author, validated.sequence, reason=reason)

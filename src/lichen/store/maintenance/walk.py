@@ -45,8 +45,8 @@ def last_number(db: apsw.Connection, path: Path) -> int:
     """Return the last ``received_no``, or an upper bound if that is unreadable."""
     for source in ("messages", "messages INDEXED BY messages_by_feed"):
         with suppress(*UNREADABLE):
-            found: int = db.execute(f"SELECT ifnull(max(received_no), 0) FROM {source}").get  # noqa: S608 (fixed texts)
-            return found
+            last_no: int = db.execute(f"SELECT ifnull(max(received_no), 0) FROM {source}").get  # noqa: S608 (fixed texts)
+            return last_no
     return path.stat().st_size // ROW_BYTES_MIN
 
 
@@ -63,12 +63,12 @@ def walk(
         if is_broken or not rows:
             # A scan misses the rows after a corrupted number, but a direct lookup finds them.
             end = min(last, number + PROBES_MAX)
-            found = _next_readable(db, number + is_broken, end)
-            if is_broken or found <= end:
-                yield Unread(number, found - 1)
-            if found > end:
+            readable_no = _next_readable(db, number + is_broken, end)
+            if is_broken or readable_no <= end:
+                yield Unread(number, readable_no - 1)
+            if readable_no > end:
                 return
-            number = found
+            number = readable_no
 
 
 def places(db: apsw.Connection, unread: Iterable[Unread]) -> dict[int, int]:
@@ -76,16 +76,16 @@ def places(db: apsw.Connection, unread: Iterable[Unread]) -> dict[int, int]:
 
     This uses the index by feed, as far as that is readable.
     """
-    found: dict[int, int] = {}
+    first_unread: dict[int, int] = {}
     spans = [range(span.first, span.last + 1) for span in unread]
     with suppress(*UNREADABLE):
         for number, feed_no, sequence in db.execute(
             "SELECT received_no, feed_no, sequence FROM messages INDEXED BY messages_by_feed"
             " WHERE feed_no > 0 ORDER BY feed_no, sequence"
         ):
-            if feed_no not in found and any(number in span for span in spans):
-                found[feed_no] = sequence
-    return found
+            if feed_no not in first_unread and any(number in span for span in spans):
+                first_unread[feed_no] = sequence
+    return first_unread
 
 
 def _slice(db: apsw.Connection, first: int, last: int, rows_max: int) -> tuple[list[LogRow], bool]:

@@ -44,7 +44,10 @@ class NotInFeed(msgspec.Struct, frozen=True):
 
 
 def received_ms(record: bytes) -> float | NotInFeed | None:
-    """Return the time of receipt of a message that is to be imported; None if it is damaged."""
+    """Return the time of receipt of a record's message; None if the record is damaged.
+
+    ``NotInFeed`` stands for a message that is not to be imported.
+    """
     if record[-19:-8] == _TIME_NAME and _CLASSIC_KEY in record[:10]:
         return float(_double(record[-8:])[0])
     try:

@@ -105,20 +105,20 @@ class Chainer(WorkerProcess):
         """Replace each candidate with its chained message, if author and sequence match."""
         name = self._feed_format.name
         return [
-            found
-            if found is not None
-            and found.author == candidate.author
-            and found.sequence == candidate.sequence
+            message
+            if message is not None
+            and message.author == candidate.author
+            and message.sequence == candidate.sequence
             and candidate.format == name
             else candidate
-            for candidate, found in zip(batch, chained.found(), strict=True)
+            for candidate, message in zip(batch, chained.found(), strict=True)
         ]
 
     # Under the lock
 
     def _take(self, batch: Sequence[Candidate]) -> Future[Chained] | None:
         is_behind = self._count_pending(TEXTS) > 0
-        if not all(isinstance(each, RawMessage) for each in batch):
+        if not all(isinstance(candidate, RawMessage) for candidate in batch):
             return None
         if not is_behind:
             if len(batch) < WORTH_MESSAGES:
@@ -126,7 +126,7 @@ class Chainer(WorkerProcess):
             if not self.is_ready:
                 self._start()
                 return None
-        texts = [each.data for each in batch]
+        texts = [candidate.data for candidate in batch]
         do_here = partial(chain_texts, texts, self._feed_format)
         return self._queue(TEXTS, _write_texts(texts), _read_chained, do_here)
 

@@ -45,7 +45,7 @@ class _Request[Got]:
 
 
 class WorkerProcess:
-    """A worker process that starts on demand; ``first_body`` is that of its first request.
+    """A worker process that starts on demand; ``first_body`` is the body of its first request.
 
     ``is_alone`` disables the process; by default it is disabled on a single core. ``on_notice``
     gets a message if the process is lost.
@@ -104,7 +104,7 @@ class WorkerProcess:
         return request.future
 
     def _count_pending(self, kind: bytes) -> int:
-        return sum(each.kind == kind for each in (*self._owed, *self._waiting))
+        return sum(request.kind == kind for request in (*self._owed, *self._waiting))
 
     def _start(self) -> None:
         if self._process is not None or self._is_lost or self._is_closing:

@@ -50,23 +50,23 @@ class SignaturePass:
 
     def finish(self) -> dict[int, Verdict]:
         """Check what is left and return all verdicts by number."""
-        kept, self._kept = self._kept, []
-        for job in kept:
+        own_jobs, self._kept = self._kept, []
+        for job in own_jobs:
             _perform(job)
         while self._help():
             pass
-        found: dict[int, Verdict] = {}
+        verdicts: dict[int, Verdict] = {}
         error: Exception | None = None
         for _ in range(self._outstanding):
             number, verdict = self._verdicts.get()
             if isinstance(verdict, Exception):
                 error = verdict
             else:
-                found[number] = verdict
+                verdicts[number] = verdict
         self._outstanding = 0
         if error is not None:
             raise error
-        return found
+        return verdicts
 
     def _help(self) -> bool:
         try:

@@ -32,14 +32,17 @@ It has no peers to serve meanwhile, so this balances the two processes.
 """
 
 OBJECTS_NEW_MAX: Final = 100_000
-"""Reference cycles are rare here, and looking for them as usual costs a tenth of the time."""
+"""The worker's threshold for the garbage collector.
+
+Reference cycles are rare here, and looking for them as usual costs a tenth of the time.
+"""
 
 BEGIN: Final = b"B"
 """The body is the HMAC key or empty, the answer empty."""
 TEXTS: Final = b"T"
 """The body is a list of texts, the answer ``Chained``."""
 VERIFY: Final = b"V"
-"""The same, with every signature checked."""
+"""Body and answer are as for ``TEXTS``, but every signature is checked."""
 LINES: Final = b"L"
 """The body is a block of lines, the answer ``Chained``."""
 RECORDS: Final = b"R"
@@ -66,27 +69,29 @@ class Chained(msgspec.Struct, array_like=True):
 
     def found(self) -> list[ChainedMessage | Message | None]:
         """Return the messages, the verified ones as ``Message``."""
-        found: list[ChainedMessage | Message | None] = [*self.messages]
-        for place in self.verified:
-            message = self.messages[place]
+        messages: list[ChainedMessage | Message | None] = [*self.messages]
+        for index in self.verified:
+            message = self.messages[index]
             assert message is not None, "its signature was checked"
-            found[place] = as_verified(message)
-        return found
+            messages[index] = as_verified(message)
+        return messages
 
 
 def chain_texts(texts: Sequence[bytes], feed_format: FeedFormat) -> Chained:
     """Chain each text."""
-    found = map(feed_format.chain_text, texts)
-    messages = [each if isinstance(each, ChainedMessage) else None for each in found]
+    outcomes = map(feed_format.chain_text, texts)
+    messages = [outcome if isinstance(outcome, ChainedMessage) else None for outcome in outcomes]
     return Chained(messages, _verify_some(messages, feed_format, is_file=False), {})
 
 
 def verify_texts(texts: Sequence[bytes], feed_format: FeedFormat) -> Chained:
     """Chain each text, and check every signature."""
-    found = map(feed_format.chain_text, texts)
-    messages = [each if isinstance(each, ChainedMessage) else None for each in found]
-    signed = (each and feed_format.is_signed(each.author, each.data) for each in messages)
-    return Chained(messages, [place for place, holds in enumerate(signed) if holds], {})
+    outcomes = map(feed_format.chain_text, texts)
+    messages = [outcome if isinstance(outcome, ChainedMessage) else None for outcome in outcomes]
+    signed = (
+        message and feed_format.is_signed(message.author, message.data) for message in messages
+    )
+    return Chained(messages, [index for index, is_signed in enumerate(signed) if is_signed], {})
 
 
 def chain_block(block: bytes, feed_format: FeedFormat) -> Chained:
@@ -99,8 +104,10 @@ def chain_records(records: Sequence[bytes], feed_format: FeedFormat) -> Chained:
     """Chain each record of ssb-db2. That is slow, so the writer checks signatures."""
     from lichen.store.verification.bipf import message_text  # noqa: PLC0415 (rarely needed)
 
-    found = map(feed_format.chain_text, [*map(message_text, records)])
-    return Chained([each if isinstance(each, ChainedMessage) else None for each in found], [], {})
+    outcomes = map(feed_format.chain_text, [*map(message_text, records)])
+    return Chained(
+        [outcome if isinstance(outcome, ChainedMessage) else None for outcome in outcomes], [], {}
+    )
 
 
 def _verify_some(
@@ -108,17 +115,17 @@ def _verify_some(
 ) -> list[int]:
     verified: list[int] = []
     due = 0
-    for place, message in enumerate(messages):
+    for index, message in enumerate(messages):
         if (
             message is None
-            or place < len(verified) * VERIFIED_ONE_IN
+            or index < len(verified) * VERIFIED_ONE_IN
             or not needs_immediate_check(message)
         ):
             continue
         due += 1
         is_left = is_file and due % LEFT_ONE_IN == 0
         if not is_left and feed_format.is_signed(message.author, message.data):
-            verified.append(place)
+            verified.append(index)
     return verified
 
 

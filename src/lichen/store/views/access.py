@@ -88,19 +88,21 @@ class AccessView:
                 groups.setdefault(row.group, []).append(row)
             elif row.type == KEY:
                 _add_keys(db, row)
-        return [change for each in groups.items() for change in self._judge_group(db, *each)]
+        return [
+            change for group_rows in groups.items() for change in self._judge_group(db, *group_rows)
+        ]
 
     def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Visibility]:
         """Return the visibility of those messages that are not shown, by ``received_no``."""
         numbers = [row.received_no for row in rows if row.group is not None]
         if not numbers:
             return {}
-        found = db.execute(
+        hidden_rows = db.execute(
             "SELECT received_no, visibility FROM group_messages"
             " WHERE received_no BETWEEN ? AND ? AND visibility != 0",
             (min(numbers), max(numbers)),
         )
-        return {number: Visibility(visibility) for number, visibility in found}
+        return {number: Visibility(visibility) for number, visibility in hidden_rows}
 
     def of_other_types(
         self, db: apsw.Connection, interval: Interval, types: Sequence[str]
@@ -142,7 +144,7 @@ class AccessView:
                 changes.append(Change(number, kind, Visibility(old), visibility, number in new))
         db.executemany(
             "UPDATE group_messages SET visibility = ? WHERE received_no = ?",
-            [(each.visibility.value, each.received_no) for each in changes],
+            [(change.visibility.value, change.received_no) for change in changes],
         )
         if rules != before:
             self._applied[group] = rules
@@ -175,7 +177,9 @@ def _affected(db: apsw.Connection, group: str, old: Rules, new: Rules) -> Iterab
     agreed = {feed: min(old.agrees_until(new, feed), _NO_END) for feed in old.named() | new.named()}
     if old.others_limit == new.others_limit:
         others = _NO_END
-        after = _number_before(db, [each for each in agreed.items() if each[1] < _NO_END])
+        after = _number_before(
+            db, [position for position in agreed.items() if position[1] < _NO_END]
+        )
     else:
         others = after = 0
     return db.execute(
@@ -187,18 +191,19 @@ def _affected(db: apsw.Connection, group: str, old: Rules, new: Rules) -> Iterab
     )
 
 
-def _number_before(db: apsw.Connection, places: Iterable[tuple[FeedId, float]]) -> int:
-    """Return a ``received_no`` before all that follows these sequences in their feeds.
+def _number_before(db: apsw.Connection, positions: Iterable[tuple[FeedId, float]]) -> int:
+    """Return a ``received_no`` below those of all messages that follow these positions.
 
-    It searches from the newest message, since an index by author would cost each message a write.
+    A position is a feed and a sequence. The search begins at the newest message, since an index by
+    author would cost each message a write.
     """
     sql = (
         "SELECT received_no FROM group_messages WHERE received_no <= ? AND author = ?"
         " AND sequence <= ? ORDER BY received_no DESC LIMIT 1"
     )
     number = _NO_END
-    for place in places:
-        number = db.execute(sql, (number, *place)).get or 0
+    for position in positions:
+        number = db.execute(sql, (number, *position)).get or 0
     return number
 
 
@@ -287,7 +292,7 @@ def opened_by(views: Views, keys: Collection[KeyName], interval: Interval) -> se
 
 
 def key_messages(views: Views, key_hash: str, author: FeedId | None = None) -> list[int]:
-    """Return the ``received_no`` of the messages that hold a later key, perhaps of one author."""
+    """Return the ``received_no`` of the messages that hold a later key, by ``author`` if given."""
     rows = views.read(
         "SELECT received_no FROM group_key_messages WHERE key_hash = ? AND feed = ifnull(?, feed)",
         (key_hash, None if author is None else feed_mark(author)),
@@ -302,4 +307,6 @@ def keys_tried(views: Views) -> set[str]:
 
 def note_tried(db: apsw.Connection, hashes: Iterable[str]) -> None:
     """Record that later keys are tried, in the transaction that starts the refold."""
-    db.executemany("INSERT OR IGNORE INTO group_keys_tried VALUES(?)", [(each,) for each in hashes])
+    db.executemany(
+        "INSERT OR IGNORE INTO group_keys_tried VALUES(?)", [(key_hash,) for key_hash in hashes]
+    )

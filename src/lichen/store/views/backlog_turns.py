@@ -10,19 +10,22 @@ from collections.abc import Hashable
 BACKLOG_MIN = 3_000
 """A smaller backlog is folded at once, as is whatever a page waits for."""
 TURN_S = 4.0
-"""After this time the next one goes on, even if the holder is stuck."""
+"""How long a turn lasts. Then the next store goes on, even if the holder is stuck."""
 POLL_S = 0.2
 WATCHED_S = 10.0
 """How long a store goes first after a person has waited for it. Their page asks again sooner."""
 
 
 class BacklogTurns:
-    """A queue whose head has the turn. Those that a person waits for go first. Thread-safe."""
+    """A queue of stores, whose head has the turn to fold its backlog. Thread-safe.
+
+    Stores that a person waits for go first.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._queue: dict[Hashable, bool] = {}
-        """Whether a person waits for each, in the order of joining."""
+        """For each store in the queue, in the order of joining: whether a person waits for it."""
         self._holder: Hashable | None = None
         self._ends_at = 0.0
 

@@ -67,7 +67,7 @@ class IndexView:
             if not isinstance(row.content, str)
             for target, path in links_in(row.content)
         ]
-        return [(*place, held) for place, held in bits.items()], links
+        return [(*type_and_block, block_bits) for type_and_block, block_bits in bits.items()], links
 
     def write_rows(self, db: apsw.Connection, prepared: tuple[Values, Values]) -> None:
         """Store blocks and links."""
@@ -124,10 +124,16 @@ class ContactsView:
     def prepare_rows(self, rows: Sequence[FoldRow]) -> Values:
         """Return the contacts."""
         return [
-            (feed_mark(each.source), each.target, each.value, each.sequence, row.received_no)
+            (
+                feed_mark(contact.source),
+                contact.target,
+                contact.value,
+                contact.sequence,
+                row.received_no,
+            )
             for row in rows
             if not isinstance(row.content, str)
-            and (each := contact_of(row.author, row.sequence, row.content)) is not None
+            and (contact := contact_of(row.author, row.sequence, row.content)) is not None
         ]
 
     def write_rows(self, db: apsw.Connection, contacts: Values) -> None:
@@ -194,16 +200,16 @@ def numbers_in(block: int, bits: int) -> list[int]:
 
 def links_in(content: dict[str, JsonValue]) -> list[tuple[str, str]]:
     """Return each link in a content with its path of keys."""
-    found = []
+    links = []
     members: list[tuple[str, JsonValue]] = [*content.items()]
     for path, value in members:  # nested members are appended
         if type(value) is str:
             # Nearly all texts are ruled out by their length.
             if 52 <= len(value) <= 53 and is_link(value):
-                found.append((value, path[:REL_CHARACTERS_MAX]))
+                links.append((value, path[:REL_CHARACTERS_MAX]))
         elif type(value) is dict:
             for key, item in value.items():
                 members.append((f"{path}.{key}", item))
         elif type(value) is list:
             members += [(path, item) for item in value]
-    return found
+    return links

@@ -26,7 +26,7 @@ SYNC_S = 1.0
 Each page that is opened causes a commit, which writes a page of the file for nearly every row.
 """
 SYNC_TURN_S = 10.0
-"""How often it gets another slice meanwhile, so that the closest people's messages appear."""
+"""How often views.db gets a slice during a sync, so that the closest people's messages appear."""
 
 
 class FoldCoordinator:
@@ -97,8 +97,8 @@ class FoldCoordinator:
         """
         if self._names is None:
             self._names = [
-                frozenset(v.name for v in each.progress() if not v.name.startswith(LATE))
-                for each in self._engines()
+                frozenset(v.name for v in engine.progress() if not v.name.startswith(LATE))
+                for engine in self._engines()
             ]
         others = set(names).difference(*self._names)
         assert all(name.startswith(LATE) for name in others), f"unknown views: {sorted(others)}"
@@ -114,11 +114,15 @@ class FoldCoordinator:
     def with_siblings(self, names: Collection[str]) -> set[str]:
         """Return these views with the main views of their files. Thread-safe."""
         files = (engine.main_names for engine in self._engines())
-        return {*names}.union(*(each for each in files if not each.isdisjoint(names)))
+        return {*names}.union(
+            *(main_names for main_names in files if not main_names.isdisjoint(names))
+        )
 
     def catch_up(self, names: Collection[str]) -> None:
         """Block briefly until these deferrable views have folded what they deferred."""
-        cursors = {name: each for one in self._engines() for name, each in one.deferrable.items()}
+        cursors = {
+            name: cursor for engine in self._engines() for name, cursor in engine.deferrable.items()
+        }
         parts = {name: part for name in names if (part := cursors[name].deferred)}
         if not parts or is_writer_thread():
             return
@@ -159,7 +163,7 @@ class FoldCoordinator:
         return any(engine.is_behind() for engine in self._engines())
 
     def hold(self, is_held: bool) -> None:
-        """Fold only what is awaited or, with False, everything again."""
+        """With ``is_held``, fold only what is awaited; without it, fold everything again."""
         self._is_held = is_held
 
     def fold(self, *, has_other_work: bool = False) -> float | None:
@@ -195,7 +199,7 @@ class FoldCoordinator:
         self, file: str, numbers: Iterable[int], note: Note | None = None, *, is_exact: bool = False
     ) -> None:
         """Fold these messages, or the ranges around them, into an extra file again."""
-        intervals = [(each, each) for each in numbers] if is_exact else stretches_of(numbers)
+        intervals = [(number, number) for number in numbers] if is_exact else stretches_of(numbers)
         self.extra[file].fold_again(*intervals, note=note)
 
     def forget(self, numbers: Sequence[int]) -> None:
@@ -232,12 +236,12 @@ class FoldCoordinator:
         self._answer()
 
     def _is_hurried(self) -> bool:
-        return any(each.is_short and not each.future.done() for each in self._waiting)
+        return any(wanted.is_short and not wanted.future.done() for wanted in self._waiting)
 
     def _fold_for(self, *wanted: Wanted) -> None:
         """Fold until the short waits are over, or need rows that have not arrived."""
-        for each in wanted:
-            self._wait(each)
+        for request in wanted:
+            self._wait(request)
         for _ in range(HURRIED_SLICES_MAX):
             if not self._is_hurried() or self.fold(has_other_work=True) != 0.0:
                 return

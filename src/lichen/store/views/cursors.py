@@ -212,15 +212,15 @@ class Cursor:
         samples = self._samples
         if folded == total or not samples:
             return ViewProgress(self.view.name, folded, total, title=self.title)
-        since, had, was_total = samples[0]
+        since, reached_then, total_then = samples[0]
         now = time.monotonic()
         # A rate needs two samples, and a recent one.
         is_moving = len(samples) > 1 and now - samples[-1][0] < PACE_S
         reached = min(count(self.reached), total)
-        rate = (reached - had) / (now - since) if is_moving else 0.0
+        rate = (reached - reached_then) / (now - since) if is_moving else 0.0
         left = total - reached
         # No estimate is possible while the log grows quickly.
-        is_known = rate > 0 and (total - was_total) * GROWTH_PARTS <= left
+        is_known = rate > 0 and (total - total_then) * GROWTH_PARTS <= left
         left_s = left / rate if is_known else None
         rate = round(max(rate, 0.0), 1)
         return ViewProgress(self.view.name, folded, total, rate, left_s, self.title)

@@ -19,7 +19,10 @@ from lichen.store.views.order import STRETCH_ROWS, Wanted
 from lichen.store.views.tables import table_owners
 
 DEFERRED_MAX = 100
-"""Messages that are folded although nobody reads them, so that a reader waits for one slice."""
+"""How many new messages make a deferrable view fold them although nobody reads it.
+
+So a reader waits for one slice.
+"""
 READING_S = 1.0
 """How long after a wait a view defers nothing, so that not each query of a page has to wait."""
 CATCH_UP_S_MAX = 2.0
@@ -55,7 +58,10 @@ def goes_last(cursor: Cursor, last_no: int, waiting: Sequence[Wanted]) -> bool:
 
 
 def view_finder(db: apsw.Connection, names: Collection[str]) -> Callable[[str], frozenset[str]]:
-    """Return a function that gives those of these views whose tables a query names."""
+    """Return a function that tells, from a query's SQL, which of the views ``names`` it reads.
+
+    A view counts if one of its tables is named in the SQL.
+    """
     owners = {table.lower(): view for table, view in table_owners(db).items() if view in names}
 
     @lru_cache(QUERIES_MAX)

@@ -73,10 +73,13 @@ COMMIT_S = 1.0
 """How long folded rows may stay uncommitted, and so invisible to readers."""
 COMMIT_FILE_BYTES = 16 * 1024 * 1024
 COMMIT_FACTOR_MAX = 6
-"""Beyond that size the rows grow with the file, up to this factor, and the time with its square.
+"""The largest factor by which a transaction grows in a file beyond ``COMMIT_FILE_BYTES``.
 
-Keys are hashes, so a commit of a few thousand messages writes nearly every page of their tables.
-If the time ended such a transaction, a slower computer would write more.
+The factor is the file's size divided by ``COMMIT_FILE_BYTES``. It multiplies ``COMMIT_ROWS``, and
+its square multiplies ``COMMIT_S``.
+
+Keys are hashes, so a commit of a few thousand messages writes nearly every page of their tables. If
+the time ended such a transaction, a slower computer would write more.
 """
 UNRECORDED_MAX = 1_000
 """Messages without rows that a crash may cause to be folded again."""
@@ -88,9 +91,12 @@ AHEAD_SLICES = 6
 While the worker process owes all of them, the writer prepares another slice itself.
 """
 SMALL_AHEAD_SLICES = 2
-"""The same in a small store."""
+"""Replaces ``AHEAD_SLICES`` in a small store."""
 TURN_COMMIT_FACTOR = 2.0
-"""Makes one transaction of a small store's turn at its backlog."""
+"""The least factor (see ``COMMIT_FACTOR_MAX``) while a small store takes turns at its backlog.
+
+It makes one transaction of a turn.
+"""
 WORKER_ROWS_MIN = 5_000
 """The backlog from which the worker process pays for its start."""
 _FOLD_ERRORS = (
@@ -188,9 +194,9 @@ class FoldEngine:
             path, _connect_small if is_small else _connect, log, cursors, on_notice
         )
         self._db = self._opener.open()
-        self.deferrable = {each.view.name: each for each in cursors if each.is_deferrable}
+        self.deferrable = {cursor.view.name: cursor for cursor in cursors if cursor.is_deferrable}
         self.deferrable_in = view_finder(self._db, self.deferrable)
-        self.last_names = frozenset(each.view.name for each in cursors if each.is_last)
+        self.last_names = frozenset(cursor.view.name for cursor in cursors if cursor.is_last)
         self.main_names = frozenset(self._cursors) - self.last_names
         """The views that any page may need: not those that go last, and no late ones."""
         self.readers = readers or ViewReaders(path, is_small=is_small)
@@ -222,15 +228,17 @@ class FoldEngine:
         total = self._log.last_no
         cursors = self._cursors.values()
         if self.damage:
-            return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
+            return [
+                ViewProgress(cursor.view.name, 0, total, title=cursor.title) for cursor in cursors
+            ]
         return [cursor.progress(total) for cursor in cursors]
 
     def is_behind(self, by: int = 0) -> bool:
         """Return whether a view lacks more than ``by`` messages, apart from those that go last."""
         last_no = self._log.last_no
         whole = ((1, last_no),)
-        lacking = (each for each in self._cursors.values() if each.folded != whole)
-        return any(not each.is_last and each.available < last_no - by for each in lacking)
+        lacking = (cursor for cursor in self._cursors.values() if cursor.folded != whole)
+        return any(not cursor.is_last and cursor.available < last_no - by for cursor in lacking)
 
     def stop_deferring(self) -> None:
         """Count the deferred messages as missing, so that no reader waits. From any thread."""
@@ -275,9 +283,11 @@ class FoldEngine:
         from lichen.store.views import backlog_turns as turns  # noqa: PLC0415 (only hosts)
 
         if not is_held and not self._takes_turns:
-            cursors = (each for each in self._cursors.values() if not (is_busy and each.is_last))
+            cursors = (
+                cursor for cursor in self._cursors.values() if not (is_busy and cursor.is_last)
+            )
             needed = self._log.last_no - turns.BACKLOG_MIN
-            self._takes_turns = any(each.available < needed for each in cursors)
+            self._takes_turns = any(cursor.available < needed for cursor in cursors)
         now = time.monotonic()
         is_watched = now < self.watched_at + turns.WATCHED_S
         if self._takes_turns and not turns.TURNS.take(self, now, is_watched=is_watched):
@@ -426,11 +436,11 @@ class FoldEngine:
             self._db = self._opener.recreate(f"The views are damaged: {reason}.")
         self.damage = ""
 
-    def _rest(self, words: str) -> float:
+    def _rest(self, reason: str) -> float:
         """Roll back, report why, and pause before the next attempt."""
         self._roll_back()
         self.stop_deferring()
-        self._on_notice(f"Views cannot be brought up to date: {words}")
+        self._on_notice(f"Views cannot be brought up to date: {reason}")
         self.rests_until = time.monotonic() + RETRY_S
         return RETRY_S
 
@@ -446,19 +456,19 @@ class FoldEngine:
         ]
 
     def _ask_ahead(self, waiting: Sequence[Wanted], due: Sequence[Cursor]) -> None:
-        asked = self._asked
+        requests = self._asked
         if urgent := self._order.urgent(waiting, due):
-            asked.appendleft(self._ask(urgent, may_use_worker=False))
+            requests.appendleft(self._ask(urgent, may_use_worker=False))
         ahead = SMALL_AHEAD_SLICES if self._is_small else AHEAD_SLICES
-        while not asked or (asked[-1].is_delayed and len(asked) < ahead):
+        while not requests or (requests[-1].is_delayed and len(requests) < ahead):
             chosen = self._order.next(waiting, due)
             if chosen is None:
                 return
             backlog = self._log.last_no - count(chosen.cursors[0].planned)
-            asked.append(self._ask(chosen, may_use_worker=backlog >= WORKER_ROWS_MIN))
-        is_worker_behind = self._worker is not None and not asked[0].answer.done()
+            requests.append(self._ask(chosen, may_use_worker=backlog >= WORKER_ROWS_MIN))
+        is_worker_behind = self._worker is not None and not requests[0].answer.done()
         if is_worker_behind and (chosen := self._order.next(waiting, due)):
-            asked.appendleft(self._ask(chosen, may_use_worker=False))
+            requests.appendleft(self._ask(chosen, may_use_worker=False))
 
     def _ask(self, chosen: Slice, *, may_use_worker: bool) -> _Asked:
         views = [cursor.view for cursor in chosen.cursors]
@@ -477,7 +487,11 @@ class FoldEngine:
     def _ask_source(
         self, interval: Interval, wanted: Collection[str] | None
     ) -> Future[list[FoldRow]]:
-        """Request rows. The gate needs all that it lacks, and knows the types of the others."""
+        """Request the rows of an interval with the ``wanted`` types; None stands for all types.
+
+        A gate needs every message that it has not judged, so the source then gets no types. Instead
+        it may skip the messages that the gate knows to have other types.
+        """
         types = None if wanted is None else sorted(wanted)
         if self._gate is None or types is None:
             return self._source(self._log, interval, types, ())
@@ -498,9 +512,9 @@ class FoldEngine:
         """Fold the oldest requested rows; return False if none were requested or have arrived."""
         if not self._asked or not self._asked[0].answer.done():
             return False
-        asked = self._asked.popleft()
-        chosen = asked.chosen
-        answer = asked.answer.result()
+        request = self._asked.popleft()
+        chosen = request.chosen
+        answer = request.answer.result()
         if isinstance(answer, Prepared):
             size = answer.count
             prepared = answer.rows
@@ -519,12 +533,12 @@ class FoldEngine:
             view = cursor.view
             if view is self._gate:
                 continue
-            its_rows = rows_for(view, admitted(view, rows, hidden) if hidden else rows)
+            view_rows = rows_for(view, admitted(view, rows, hidden) if hidden else rows)
             if view.name in prepared:
                 self._write_prepared(cast("PreparingView", view), prepared[view.name])
-                its_rows = [row for row in its_rows if row.type in REVISES]
-            self._fold_view(view, its_rows)
-            cursor.reach(chosen.interval, keys, has_rows=bool(its_rows) or view.name in prepared)
+                view_rows = [row for row in view_rows if row.type in REVISES]
+            self._fold_view(view, view_rows)
+            cursor.reach(chosen.interval, keys, has_rows=bool(view_rows) or view.name in prepared)
             cursor.sample(self._log.last_no)
         self._unwritten += max(size, 1)
         return True
@@ -539,12 +553,12 @@ class FoldEngine:
         has_rows = self._db.total_changes() != written
         cursors = self._cursors.values()
         # Other views are ahead of the gate only if it was added or rebuilt later.
-        is_late = has_rows and any(_has_reached(each, interval) for each in cursors)
+        is_late = has_rows and any(_has_reached(cursor, interval) for cursor in cursors)
         own.plan(interval)
         own.reach(interval, keys, has_rows=has_rows)
-        found = (correction_for(cursor, changes) for cursor in cursors) if changes else ()
-        corrections = [each for each in found if each is not None]
-        if corrections or not all(each.is_new for each in changes):
+        candidates = (correction_for(cursor, changes) for cursor in cursors) if changes else ()
+        corrections = [correction for correction in candidates if correction is not None]
+        if corrections or not all(change.is_new for change in changes):
             self._correct(corrections)
             return False
         if is_late:
@@ -562,13 +576,13 @@ class FoldEngine:
         """Apply changes of visibility to the views, and commit."""
         self._drop_asked()
         self._opener.drop_unused(self._db)
-        for each in corrections:
-            self._apply(each)
+        for correction in corrections:
+            self._apply(correction)
         self._show_visibilities()
-        for each in corrections:
-            each.cursor.changes += 1
-            if each.is_rebuild:
-                each.cursor.restart()
+        for correction in corrections:
+            correction.cursor.changes += 1
+            if correction.is_rebuild:
+                correction.cursor.restart()
 
     def _apply(self, correction: Correction) -> None:
         cursor = correction.cursor
@@ -681,15 +695,15 @@ class FoldEngine:
         )
         lines = traceback_of(error)
         # Once for each place in the code, however many messages fail there.
-        if (place := (view.name, *lines[-2:])) not in self._reported_places:
-            self._reported_places.add(place)
+        if (location := (view.name, *lines[-2:])) not in self._reported_places:
+            self._reported_places.add(location)
             head = f"View {view.name} sets message {row.key} aside: {type(error).__name__}."
             self._on_notice("\n".join([head, *lines]))
 
     def _keys_at(self, ends: Sequence[int]) -> dict[int, bytes]:
         """Return the keys of ends of intervals; an empty one where no message is."""
-        found = {one.received_no: one.key for one in self._log.at_numbers(ends)}
-        return {number: msg_key_bytes(found[number]) if number in found else b"" for number in ends}
+        keys = {stored.received_no: stored.key for stored in self._log.at_numbers(ends)}
+        return {number: msg_key_bytes(keys[number]) if number in keys else b"" for number in ends}
 
 
 def _has_reached(cursor: Cursor, interval: Interval) -> bool:

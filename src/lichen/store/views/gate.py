@@ -76,15 +76,15 @@ def correction_for(cursor: Cursor, changes: Iterable[Change]) -> Correction | No
     accepted = _visibilities_of(cursor.view)
     dropped: list[int] = []
     again: list[int] = []
-    for each in changes:
-        is_wanted = cursor.types is None or each.type in cursor.types
+    for change in changes:
+        is_wanted = cursor.types is None or change.type in cursor.types
         # A view can be ahead of the gate if an earlier version of the program has folded it.
-        if not is_wanted or (each.is_new and not cursor.holds_any([each.received_no])):
+        if not is_wanted or (change.is_new and not cursor.holds_any([change.received_no])):
             continue
-        if each.before in accepted:
-            dropped.append(each.received_no)
-        if each.visibility in accepted:
-            again.append(each.received_no)
+        if change.before in accepted:
+            dropped.append(change.received_no)
+        if change.visibility in accepted:
+            again.append(change.received_no)
     return Correction(cursor, dropped, covering(again)) if dropped or again else None
 
 

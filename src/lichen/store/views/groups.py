@@ -34,7 +34,10 @@ class GroupsView:
     title = N_("Private groups")
     version = 2
     types = RECORD_TYPES | {JOIN, DECLINE, KEY}
-    """All that can affect members or keys, also if it leaves no row: readers watch ``changes``."""
+    """Every type that can affect members or keys, even if its messages leave no row here.
+
+    Readers watch the view's ``changes``.
+    """
     visibilities = frozenset(Visibility)
     schema = """
         CREATE TABLE group_notes(
@@ -147,8 +150,8 @@ def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int
 
 def excluded_from(views: Views, group: str) -> frozenset[FeedId]:
     """Return who has left a group, or was taken out of it."""
-    ask = "SELECT feed FROM group_members WHERE group_id = ? AND is_excluded = 1"
-    return frozenset(FeedId(str(feed)) for (feed,) in views.read(ask, (group,)))
+    sql = "SELECT feed FROM group_members WHERE group_id = ? AND is_excluded = 1"
+    return frozenset(FeedId(str(feed)) for (feed,) in views.read(sql, (group,)))
 
 
 def groups_read(views: Views) -> set[str]:
@@ -158,7 +161,9 @@ def groups_read(views: Views) -> set[str]:
 
 def note_read(db: apsw.Connection, groups: Iterable[str]) -> None:
     """Record that these groups' keys are tried, in the transaction that starts the refold."""
-    db.executemany("INSERT OR IGNORE INTO group_keys_used VALUES(?)", [(each,) for each in groups])
+    db.executemany(
+        "INSERT OR IGNORE INTO group_keys_used VALUES(?)", [(group,) for group in groups]
+    )
 
 
 def _numbers(rows: Iterable[Sequence[SqlValue]]) -> list[int]:

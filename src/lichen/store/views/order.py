@@ -89,34 +89,39 @@ class Order:
         self._cursors = (*self._cursors, cursor)
 
     def urgent(self, waiting: Iterable[Wanted], due: Sequence[Cursor]) -> Slice | None:
-        """Return a slice that a short wait needs, also for the ``due`` views that lack only it."""
+        """Return a slice that a short wait needs; None if there is none.
+
+        The slice is also folded into the ``due`` views whose first gap is exactly its interval.
+        """
         needed = (self._needed(wanted) for wanted in waiting if wanted.is_short)
-        if (found := next(filter(None, needed), None)) is None:
+        if (first_needed := next(filter(None, needed), None)) is None:
             return None
-        alike = (c for c in due if first_gap(c.planned, self._log.last_no) == found.interval)
-        chosen = {*found.cursors, *alike}
-        return Slice(tuple(each for each in self._cursors if each in chosen), found.interval)
+        alike = (c for c in due if first_gap(c.planned, self._log.last_no) == first_needed.interval)
+        chosen = {*first_needed.cursors, *alike}
+        return Slice(
+            tuple(cursor for cursor in self._cursors if cursor in chosen), first_needed.interval
+        )
 
     def next(self, waiting: Iterable[Wanted], due: Sequence[Cursor]) -> Slice | None:
         """Return a slice that is awaited or that ``due`` views lack; None if there is none."""
         for wanted in sorted(waiting, key=_is_late):
-            is_for_all = all(each.view.name in wanted.names for each in self._cursors)
+            is_for_all = all(cursor.view.name in wanted.names for cursor in self._cursors)
             if wanted.interval[0] == 1 and is_for_all and len(due) == len(self._cursors):
                 continue  # any order serves a wait for everything
-            if found := self._needed(wanted):
-                return _shared(found, due)
+            if needed := self._needed(wanted):
+                return _shared(needed, due)
         last_no = self._log.last_no
         if not due or last_no == 0:
             return None
         self._is_early_turn = not self._is_early_turn
         whole = ((1, last_no),)
-        due = [each for each in due if each.planned != whole]
-        if self._is_early_turn and (found := _early(due, last_no)):
-            return found
+        due = [cursor for cursor in due if cursor.planned != whole]
+        if self._is_early_turn and (early := _early(due, last_no)):
+            return early
         return self._near(due, last_no) or _newest(due, 1, last_no)
 
     def _needed(self, wanted: Wanted) -> Slice | None:
-        cursors = [each for each in self._cursors if each.view.name in wanted.names]
+        cursors = [cursor for cursor in self._cursors if cursor.view.name in wanted.names]
         return _oldest(cursors, *wanted.interval)
 
     def _near(self, cursors: Sequence[Cursor], last_no: int) -> Slice | None:
@@ -133,14 +138,14 @@ class Order:
         self._slices += 1
         while self._plan:
             first = self._plan[-1] * STRETCH_ROWS + 1
-            found = _newest(cursors, first, min(first + STRETCH_ROWS - 1, last_no))
-            if found is not None:
-                return found
+            missing = _newest(cursors, first, min(first + STRETCH_ROWS - 1, last_no))
+            if missing is not None:
+                return missing
             self._plan.pop()
         return None
 
     def _stretches(self) -> list[int]:
-        """Return the numbers of the stretches to fold first, the last one first."""
+        """Return the numbers of the stretches to fold first, with the most urgent at the end."""
         distance: dict[int, int] = {}
         for steps, feeds in enumerate(self._near_feeds()):
             for feed in feeds:
@@ -156,24 +161,24 @@ class Order:
         return tuple({(number - 1) // STRETCH_ROWS for number in numbers})
 
 
-def _shared(found: Slice, due: Sequence[Cursor]) -> Slice:
+def _shared(needed: Slice, due: Sequence[Cursor]) -> Slice:
     """Give private messages that the gate lacks to all ``due`` views, to decrypt them only once."""
-    first, last = found.interval
-    gates = (each for each in due if hasattr(each.view, "judge"))
+    first, last = needed.interval
+    gates = (cursor for cursor in due if hasattr(cursor.view, "judge"))
     if not any(first_gap(gate.planned, first, first) for gate in gates):
-        return found
-    return _oldest([*dict.fromkeys((*due, *found.cursors))], first, last) or found
+        return needed
+    return _oldest([*dict.fromkeys((*due, *needed.cursors))], first, last) or needed
 
 
 def _early(cursors: Sequence[Cursor], last_no: int) -> Slice | None:
     """Return a slice for the early views, while the backlog is large enough to matter."""
-    found = _oldest([each for each in cursors if each.is_early], 1, last_no)
-    return None if found is None or _missing(cursors, last_no) <= STRETCH_ROWS else found
+    oldest = _oldest([cursor for cursor in cursors if cursor.is_early], 1, last_no)
+    return None if oldest is None or _missing(cursors, last_no) <= STRETCH_ROWS else oldest
 
 
 def _missing(cursors: Sequence[Cursor], last_no: int) -> int:
     """Return the length of the log from the first gap in any view to its end."""
-    gaps = [first_gap(each.planned, last_no) for each in cursors]
+    gaps = [first_gap(cursor.planned, last_no) for cursor in cursors]
     return last_no + 1 - min((gap[0] for gap in gaps if gap), default=last_no + 1)
 
 
@@ -187,10 +192,10 @@ def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:
     rings = [[own]]
     known = {own}
     for _ in range(2):
-        asked = "[" + ",".join(str(feed_mark(feed)) for feed in rings[-1]) + "]"
+        marks_json = "[" + ",".join(str(feed_mark(feed)) for feed in rings[-1]) + "]"
         ring = [
             FeedId(str(target))
-            for (target,) in db.execute(_FOLLOWED, (asked, 2 * NEAR_FEEDS_MAX))
+            for (target,) in db.execute(_FOLLOWED, (marks_json, 2 * NEAR_FEEDS_MAX))
             if target not in known
         ][: NEAR_FEEDS_MAX - len(known)]
         known.update(ring)
@@ -201,40 +206,42 @@ def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:
 def stretches_of(numbers: Iterable[int]) -> list[Interval]:
     """Return the fixed-size ranges that contain these messages, to keep their number small."""
     stretches = sorted({(number - 1) // STRETCH_ROWS for number in numbers})
-    return [(each * STRETCH_ROWS + 1, (each + 1) * STRETCH_ROWS) for each in stretches]
+    return [(stretch * STRETCH_ROWS + 1, (stretch + 1) * STRETCH_ROWS) for stretch in stretches]
 
 
 def covering(numbers: Sequence[int]) -> list[Interval]:
     """Return intervals for these messages: exact for a few, so that the rest stays readable."""
     if len(numbers) <= EXACT_MAX:
-        return [(each, each) for each in numbers]
+        return [(number, number) for number in numbers]
     return stretches_of(numbers)
 
 
 def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
     """Return the oldest missing slice, for all views that lack it."""
-    gaps = [(each, first_gap(each.planned, last_no, first_no)) for each in cursors]
-    found = [(each, gap) for each, gap in gaps if gap is not None]
-    if not found:
+    gaps = [(cursor, first_gap(cursor.planned, last_no, first_no)) for cursor in cursors]
+    lacking = [(cursor, gap) for cursor, gap in gaps if gap is not None]
+    if not lacking:
         return None
-    start = min(first for _, (first, _last) in found)
-    end = min(last if first == start else first - 1 for _, (first, last) in found)
-    return _cut(tuple(each for each, (first, _) in found if first == start), (start, end))
+    start = min(first for _, (first, _last) in lacking)
+    end = min(last if first == start else first - 1 for _, (first, last) in lacking)
+    return _cut(tuple(cursor for cursor, (first, _) in lacking if first == start), (start, end))
 
 
 def _newest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
     """Return a slice of the newest incomplete range, its oldest part first."""
-    gaps = [(each, last_gap(each.planned, last_no, first_no)) for each in cursors]
-    found = [(each, gap) for each, gap in gaps if gap is not None]
-    if not found:
+    gaps = [(cursor, last_gap(cursor.planned, last_no, first_no)) for cursor in cursors]
+    lacking = [(cursor, gap) for cursor, gap in gaps if gap is not None]
+    if not lacking:
         return None
-    end = max(last for _, (_first, last) in found)
-    start = max(first if last == end else last + 1 for _, (first, last) in found)
+    end = max(last for _, (_first, last) in lacking)
+    start = max(first if last == end else last + 1 for _, (first, last) in lacking)
     stretch = (end - 1) // STRETCH_ROWS * STRETCH_ROWS + 1
-    return _cut(tuple(each for each, (_, last) in found if last == end), (max(start, stretch), end))
+    return _cut(
+        tuple(cursor for cursor, (_, last) in lacking if last == end), (max(start, stretch), end)
+    )
 
 
 def _cut(cursors: tuple[Cursor, ...], gap: Interval) -> Slice:
-    is_typed = all(each.types is not None for each in cursors)
+    is_typed = all(cursor.types is not None for cursor in cursors)
     first, last = gap
     return Slice(cursors, (first, min(last, first + (SCAN_ROWS if is_typed else SLICE_ROWS) - 1)))

@@ -36,7 +36,10 @@ class Prepared(msgspec.Struct, frozen=True):
 
 
 class _Asked(msgspec.Struct, frozen=True):
-    """A request. ``other_types`` are those that the other views want; None stands for all."""
+    """A request to the worker. ``other_types`` are those that the views outside ``views`` want.
+
+    None stands for all types.
+    """
 
     path: Path
     ahead: tuple[Ahead, ...]
@@ -44,7 +47,10 @@ class _Asked(msgspec.Struct, frozen=True):
     views: list[PreparingView]
     other_types: frozenset[str] | None
     closes_log: bool
-    """The worker outlives the store, whose files may then be deleted or replaced."""
+    """Whether the worker closes the log after the request.
+
+    A shared worker outlives the store, whose files may then be deleted or replaced.
+    """
 
 
 def prepare(
@@ -53,14 +59,16 @@ def prepare(
     """Have the worker prepare an interval for some views; None if it cannot do that now."""
     import pickle  # noqa: PLC0415 (most runs have no backlog)
 
-    theirs: list[Any] = [view for view in views if hasattr(view, "prepare_rows")]
-    if not theirs:
+    preparing: list[Any] = [view for view in views if hasattr(view, "prepare_rows")]
+    if not preparing:
         return None
     worker.start()
-    others = types_of([view for view in views if view not in theirs])
-    asked = _Asked(log._readers.path, log._ahead, interval, theirs, others, log._readers.is_small)
+    others = types_of([view for view in views if view not in preparing])
+    request = _Asked(
+        log._readers.path, log._ahead, interval, preparing, others, log._readers.is_small
+    )
     try:
-        body = pickle.dumps(asked)
+        body = pickle.dumps(request)
     except pickle.PicklingError, AttributeError, TypeError:
         return None
     numbers = range(interval[0], interval[1] + 1)
@@ -77,17 +85,21 @@ def answer(body: bytes) -> bytes:
         return b""
 
 
-def _prepare(asked: _Asked) -> tuple[int, dict[str, Any], list[int]]:
-    own = types_of(asked.views)
-    others = asked.other_types
+def _prepare(request: _Asked) -> tuple[int, dict[str, Any], list[int]]:
+    own = types_of(request.views)
+    others = request.other_types
     types = None if own is None or others is None else sorted(own | others)
-    with closing(Log(asked.path)) if asked.closes_log else nullcontext(_open(asked.path)) as log:
-        log._catch_up(asked.ahead)
-        rows = [*map(decode_row, log.between(*asked.interval, types))]
+    with (
+        closing(Log(request.path))
+        if request.closes_log
+        else nullcontext(_open(request.path)) as log
+    ):
+        log._catch_up(request.ahead)
+        rows = [*map(decode_row, log.between(*request.interval, types))]
     kinds = None if others is None else {*others, *REVISES}
     left = [row.received_no for row in rows if kinds is None or row.type in kinds]
     plain = [row for row in rows if row.type not in REVISES]
-    prepared = {view.name: view.prepare_rows(rows_for(view, plain)) for view in asked.views}
+    prepared = {view.name: view.prepare_rows(rows_for(view, plain)) for view in request.views}
     return len(rows), prepared, left
 
 

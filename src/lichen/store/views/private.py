@@ -47,7 +47,7 @@ BOXED_MARK: Final = b',"content":"'
 ENVELOPE_MARK: Final = b'.box2"'
 
 PAUSE_SHARE: Final = 3
-"""While messages arrive, this thread sleeps so many times as long as it works.
+"""While messages arrive, a decrypting thread sleeps so many times as long as it works.
 
 Trying a message with the keys of 100 groups holds the GIL for a millisecond or two.
 """
@@ -197,9 +197,9 @@ class PrivateReadersView:
         db.executemany(
             "INSERT OR IGNORE INTO private_readers VALUES(?,?)",
             [
-                (feed_mark(author), readers_mark(each))
+                (feed_mark(author), readers_mark(variant))
                 for author, readers in direct
-                for each in (readers, readers - {author})
+                for variant in (readers, readers - {author})
             ],
         )
 
@@ -263,8 +263,8 @@ class PrivateRows:
     def _open_shared(self, boxed: Sequence[Stored], open_message: Open) -> list[FoldRow]:
         if self._has_one_thread or len(boxed) < SHARED_FROM or self._is_busy():
             return self._open_all(boxed, open_message)
-        envelopes = [each for each in boxed if ENVELOPE_MARK in each.data]
-        boxes = [each for each in boxed if ENVELOPE_MARK not in each.data]
+        envelopes = [stored for stored in boxed if ENVELOPE_MARK in stored.data]
+        boxes = [stored for stored in boxed if ENVELOPE_MARK not in stored.data]
         second = self._second.submit(self._open_all, boxes[1::2], open_message)
         rows = [*self._open_all(boxes[::2], open_message), *second.result()]
         rows += self._open_all(envelopes, open_message)
@@ -371,5 +371,5 @@ class PrivateFilesView:
 
 def is_private_file(views: Views, blob: BlobId) -> bool:
     """Return whether some private message links a blob."""
-    ask = "SELECT 1 FROM private_files WHERE target = ? LIMIT 1"
-    return bool(views.read(ask, (link_mark(blob),)))
+    sql = "SELECT 1 FROM private_files WHERE target = ? LIMIT 1"
+    return bool(views.read(sql, (link_mark(blob),)))

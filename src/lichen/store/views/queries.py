@@ -115,11 +115,15 @@ class Views:
 
     def progress(self) -> list[ViewProgress]:
         """Return the folding progress of each view."""
-        return [each for engine in (self._engine, *self._others) for each in engine.progress()]
+        return [
+            progress for engine in (self._engine, *self._others) for progress in engine.progress()
+        ]
 
     def set_aside(self) -> list[SetAside]:
         """Return the views of all files whose fold failed on some messages."""
-        return [each for engine in (self._engine, *self._others) for each in engine.set_aside()]
+        return [
+            lacking for engine in (self._engine, *self._others) for lacking in engine.set_aside()
+        ]
 
     def behind(self, *names: str) -> Behind | None:
         """Return the backlog of the named views, or all in this file; None if up to date.
@@ -127,15 +131,15 @@ class Views:
         Without names, the search index is left out while it waits for the other views.
         """
         wanted = names or self._engine.names
-        lagging = [each for each in self.progress() if each.name in wanted and each.behind]
+        lagging = [view for view in self.progress() if view.name in wanted and view.behind]
         if not lagging:
             return None
-        passing = PASSING_MAX if any(each.behind > PASSING_MAX for each in lagging) else 0
+        passing = PASSING_MAX if any(view.behind > PASSING_MAX for view in lagging) else 0
         last = self._engine.last_names
-        others = [each for each in lagging if each.name not in last and each.behind > passing]
+        others = [view for view in lagging if view.name not in last and view.behind > passing]
         if others and not names:
             lagging = others
-        most = max(lagging, key=lambda each: each.behind)
+        most = max(lagging, key=lambda view: view.behind)
         return Behind(most.behind, most.total, most.rate, most.left_s, is_search=not others)
 
     def changes(self, name: str) -> int:
@@ -187,8 +191,8 @@ class Views:
         Returns None if rows may be missing, as during a rebuild.
         """
         changes = self.changes(name)
-        found = read() if self.shows(name, last_no) else None
-        return found if self.shows(name, last_no) and changes == self.changes(name) else None
+        result = read() if self.shows(name, last_no) else None
+        return result if self.shows(name, last_no) and changes == self.changes(name) else None
 
     def contacts(self) -> list[Contact]:
         """Return the latest follow or block state of each pair of feeds, as folded so far."""
@@ -229,12 +233,12 @@ class Views:
         """Return a page of one author's messages, only of the type ``kind`` if given."""
         if kind is None:
             return self._log.at_numbers(self._numbers_of(feed, page, page.limit))
-        found: list[int] = []
+        matching: list[int] = []
         count = AUTHOR_NUMBERS_FIRST
-        while len(found) < page.limit:
+        while len(matching) < page.limit:
             numbers = self._numbers_of(feed, page, count)
             of_kind = self._of_type(numbers, kind)
-            found += [number for number in numbers if number in of_kind]
+            matching += [number for number in numbers if number in of_kind]
             if len(numbers) < count:
                 break
             if page.newest_first:
@@ -242,7 +246,7 @@ class Views:
             else:
                 page = msgspec.structs.replace(page, after=numbers[-1])
             count = min(2 * count, AUTHOR_NUMBERS_MAX)
-        return self._log.at_numbers(found[: page.limit])
+        return self._log.at_numbers(matching[: page.limit])
 
     def by_link(self, target: str, page: LogPage, *, rel: str | None = None) -> list[Stored]:
         """Return a page of the messages that link to an id, each once.
@@ -250,14 +254,14 @@ class Views:
         ``rel`` restricts the link to one key path in the content, such as ``root`` or
         ``vote.link``.
         """
-        kept = None if rel is None else kept_path(rel)
-        found = self._stored(
+        stored_rel = None if rel is None else kept_path(rel)
+        messages = self._stored(
             "SELECT DISTINCT received_no FROM links WHERE target = ?1"
             " AND (?2 IS NULL OR rel = ?2) AND received_no > ?3 AND received_no < ?4"
             f" ORDER BY received_no {_direction(page)} LIMIT ?5",
-            (link_mark(target), kept, page.after, page.before, page.limit),
+            (link_mark(target), stored_rel, page.after, page.before, page.limit),
         )
-        return [each for each in found if _names(each, target)]
+        return [stored for stored in messages if _names(stored, target)]
 
     def links_to(self, target: str, page: LogPage) -> list[Link]:
         """Return a page of the links to an id, one for each message and key path.
@@ -278,15 +282,15 @@ class Views:
                 " ORDER BY rel",
                 (mark, last),
             )
-        found = [
+        links = [
             (_int(number), PATHS[rel] if isinstance(rel, int) else str(rel)) for number, rel in rows
         ]
-        found.sort(key=lambda each: (-each[0] if page.newest_first else each[0], each[1]))
-        numbers = dict.fromkeys(number for number, _ in found)
+        links.sort(key=lambda link: (-link[0] if page.newest_first else link[0], link[1]))
+        numbers = dict.fromkeys(number for number, _ in links)
         sources = {stored.received_no: stored for stored in self._log.at_numbers([*numbers])}
         return [
             Link(source, rel)
-            for number, rel in found
+            for number, rel in links
             # It may have been deleted from the log since.
             if (source := sources.get(number)) is not None and _names(source, target)
         ]

@@ -22,7 +22,11 @@ from lichen.system.names import sqlite_uri
 def share_views(
     original: Path, own: Path, views: Sequence[View], log: Log, *, is_writable: bool
 ) -> ViewReaders | None:
-    """Create ``own`` and return its readers; None unless all views are complete in ``original``."""
+    """Create the file ``own``, and return readers that find the views' tables in ``original``.
+
+    Returns None unless all views are complete in ``original``. Also returns None if the folder
+    ``is_writable`` and no process has ``original`` open.
+    """
     is_open = Path(f"{original}-shm").exists()
     if is_writable and not is_open:
         return None  # reading would leave files behind, and a writer may come at any time
@@ -30,7 +34,9 @@ def share_views(
         if not all(_is_complete(db, view, log) for view in views):
             return None
         sql = "SELECT * FROM {} WHERE view NOT GLOB ?"
-        records = {each: db.execute(sql.format(each), (f"{LATE}*",)).fetchall() for each in RECORDS}
+        records = {
+            table: db.execute(sql.format(table), (f"{LATE}*",)).fetchall() for table in RECORDS
+        }
     with closing(open_for_writing(own, VIEWS_SCHEMA)) as db, immediate(db):
         for table, rows in records.items():
             for row in rows:

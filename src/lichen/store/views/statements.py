@@ -58,11 +58,17 @@ class StatementsView:
                 continue
             statement = Statement(row.key, row.author, row.sequence, row.content, readers)
             subjects = [s for s in self._subjects_of(statement) if isinstance(s, str) and s]
-            place = (row.received_no, row.key, row.author, row.sequence)
+            identifiers = (row.received_no, row.key, row.author, row.sequence)
             db.execute(
                 f"INSERT INTO {self.name} VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
                 " ON CONFLICT DO UPDATE SET readers = ?6 WHERE substr(?6, 1, 1) = '%'",
-                (*place, msgspec.json.encode(row.content), readers, row.timestamp, row.received_ms),
+                (
+                    *identifiers,
+                    msgspec.json.encode(row.content),
+                    readers,
+                    row.timestamp,
+                    row.received_ms,
+                ),
             )
             db.executemany(
                 f"INSERT OR IGNORE INTO {self.name}_subjects VALUES (?, ?)",

@@ -58,8 +58,8 @@ def drop_tables(db: apsw.Connection, name: str) -> None:
     for table, kind in kinds:
         if table in _tables(db):
             db.execute(f'DROP {kind} "{table}"')
-    for notes in RECORDS:
-        db.execute(f"DELETE FROM {notes} WHERE view = ?", (name,))  # noqa: S608 (fixed names)
+    for record_table in RECORDS:
+        db.execute(f"DELETE FROM {record_table} WHERE view = ?", (name,))  # noqa: S608 (fixed names)
 
 
 def table_owners(db: apsw.Connection) -> dict[str, str]:
@@ -185,12 +185,12 @@ class ViewReaders(Readers):
 
 def make_view(db: apsw.Connection, cursor: Cursor) -> None:
     """Replace a view's tables with empty ones."""
-    shown, cursor.folded = cursor.folded, ()  # before a reader can see the empty tables
+    folded, cursor.folded = cursor.folded, ()  # before a reader can see the empty tables
     try:
         with immediate(db):
             drop_tables(db, cursor.view.name)
             create_tables(db, cursor.view)
     except apsw.Error:
-        cursor.folded = shown
+        cursor.folded = folded
         raise
     cursor.restart()

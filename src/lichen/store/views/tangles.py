@@ -67,9 +67,9 @@ class TanglesView:
         links: Values = []
         for row in rows:
             for tangle, previous in _positions(row):
-                place = tangle, feed_mark(row.author), row.sequence, row.received_no
+                position = tangle, feed_mark(row.author), row.sequence, row.received_no
                 keys = b"".join(map(msg_key_bytes, previous))
-                messages.append((*place, link_mark(row.key), keys))
+                messages.append((*position, link_mark(row.key), keys))
                 links += [(tangle, link_mark(key), row.received_no) for key in previous]
         db.executemany("INSERT OR IGNORE INTO tangle_messages VALUES(?,?,?,?,?,?)", messages)
         db.executemany("INSERT OR IGNORE INTO tangle_links VALUES(?,?,?)", links)
@@ -88,10 +88,10 @@ def tips_of(views: Views, log: Log, root: MsgId, name: TangleName) -> tuple[MsgI
     """
     rows = views.read(_ENDS, (_tangle_mark(root, name), TIPS_MAX))
     previous_of = {no: _ids(keys) for no, keys in msgspec.convert(rows, list[tuple[int, bytes]])}
-    named = {key for keys in previous_of.values() for key in keys}
-    missing = set(log.missing([*named - {root}]))
+    predecessors = {key for keys in previous_of.values() for key in keys}
+    missing = set(log.missing([*predecessors - {root}]))
     whole = [number for number, keys in previous_of.items() if missing.isdisjoint(keys)]
-    return tuple(each.key for each in log.at_numbers(whole or [*previous_of][:1])) or (root,)
+    return tuple(stored.key for stored in log.at_numbers(whole or [*previous_of][:1])) or (root,)
 
 
 def _positions(row: FoldRow) -> list[tuple[int, tuple[MsgId, ...]]]:
