@@ -1,4 +1,13 @@
-"""The owner's actions in groups: create, rename, invite, leave and write."""
+"""The owner's actions in private groups: create, rename, invite, leave and write.
+
+The API methods (``service.py``) and the pages share these functions, which check the input and
+leave keys and encryption to ``peer.groups``. Inviting somebody sends them the group's key, which
+cannot be taken back. So an invited person is listed as a member at once, whether or not they
+accept.
+
+A *circle* is a set of people who decide together. A private one lives in a group, and the group is
+then shown as its chat; see ``circles.py``.
+"""
 
 import asyncio
 from collections.abc import Collection
@@ -38,25 +47,29 @@ async def folded(peer: Peer) -> None:
 async def create(
     peer: Peer, name: str, people: Collection[FeedId] = (), text: str = ""
 ) -> tuple[Group, ApiError | None]:
-    """Create a group with its name and first invitation, atomically. Raises ApiError.
+    """Create a group with its name and first invitation, in one transaction.
 
-    If somebody cannot be invited, nobody is, and the group is returned with that error.
+    ``text`` is a note for the invited people. If one of them cannot be invited, the group is
+    created without inviting anybody, and is returned with that refusal; otherwise the second result
+    is None. Raises ApiError, and creates nothing, for an empty name or too many people.
     """
     check_people(people)
-    called = check_name(name)
+    clean_name = check_name(name)
     reason = next(filter(None, map(peer.groups.why_not_invite_to_new, people)), None)
     info = await peer.groups.create(
-        lambda root: encode_name(root, called),
+        # The naming message refers to the group's first message, whose id is not known yet.
+        lambda root: encode_name(root, clean_name),
         () if reason else people,
-        invitation_text(called, text),
+        invitation_text(clean_name, text),
     )
-    return Group(info, called), ApiError("refused", reason) if reason else None
+    refusal = ApiError("refused", reason) if reason else None
+    return Group(info, clean_name), refusal
 
 
 async def rename(peer: Peer, group: Group, name: str) -> Stored:
     """Publish a new name for a group. Raises ApiError."""
-    called = check_name(name)
-    return await peer.groups.publish(encode_name(group.info.root, called), group.info.id)
+    clean_name = check_name(name)
+    return await peer.groups.publish(encode_name(group.info.root, clean_name), group.info.id)
 
 
 async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str = "") -> None:
@@ -64,20 +77,30 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
     check_people(people)
+    # Only members who are known to have joined are refused. The others may have declined, and can
+    # be invited again.
     if (await asyncio.to_thread(active_members, peer, group)).intersection(people):
         raise ApiError("refused", N_("This person is in the group already."))
     await peer.groups.invite(group.info.id, people, invitation_text(group.name, text))
 
 
 async def is_host(peer: Peer, group: Group) -> bool:
-    """Return whether the owner hosts a member of one of a group's circles, or offers to."""
+    """Return whether the owner hosts a member of one of a group's circles, or offers to.
+
+    A host's computer runs the peers of other members. The ``group leave`` command warns a host of
+    what becomes of them.
+    """
     await peer.circles.folded()
     circles = await asyncio.to_thread(peer.circles.in_group, group.info.id)
-    return any(is_host_in(each, peer.id) for each in circles)
+    return any(is_host_in(circle, peer.id) for circle in circles)
 
 
 async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
-    """Leave a group permanently. Unless forced, raises ApiError if something is unsettled."""
+    """Leave a group permanently; do nothing if the owner has left it already.
+
+    Unless ``is_forced``, raises ApiError if an app reports something unsettled there, such as a
+    debt.
+    """
     if group.info.is_left:
         return
     if not is_forced and (unsettled := await peer.groups.unsettled(group.info.id)):
@@ -88,10 +111,10 @@ async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
 
 def check_name(name: str) -> str:
     """Return the name as one line. Raises ApiError if it is empty."""
-    called = clean_line(name, NAME_CHARACTERS_MAX)
-    if not called:
+    clean_name = clean_line(name, NAME_CHARACTERS_MAX)
+    if not clean_name:
         raise ApiError("usage", N_("A group needs a name."), N_("You can change it later."))
-    return called
+    return clean_name
 
 
 def check_people(people: Collection[FeedId]) -> None:
@@ -105,14 +128,22 @@ def check_people(people: Collection[FeedId]) -> None:
 
 
 def invitation_text(name: str, text: str) -> str:
-    """Return the text of an invitation, with the name that its readers cannot see yet."""
+    """Return the text of an invitation: the group's name, then the inviter's note.
+
+    The name is included because it is in a message of the group, which the invited people may not
+    have yet.
+    """
     # A local program can send a lone surrogate, which a message cannot contain.
-    words = text.strip().encode("utf-16", "surrogatepass").decode("utf-16", "replace")
-    return "\n\n".join(filter(None, (name, words)))
+    note = text.strip().encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+    return "\n\n".join(filter(None, (name, note)))
 
 
 def why_closed(info: GroupInfo, circle: Circle | None) -> Phrase:
-    """Return why the owner cannot write in a group that counts as left."""
+    """Return why the owner cannot write in a group that counts as left.
+
+    ``circle`` is the circle whose chat the group is, if any; its members are not told of a "group".
+    A group also counts as left if only an earlier identity of the owner was in it.
+    """
     if circle is not None:
         return N_("You are no longer in this circle.")
     if info.is_earlier:
@@ -121,22 +152,28 @@ def why_closed(info: GroupInfo, circle: Circle | None) -> Phrase:
 
 
 async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prepared:
-    """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
-    thread = None if request.root is None else check_message_id(request.root)
-    place = None
+    """Build a post for a group, and check its size. Nothing is published. Raises ApiError.
+
+    The post replies in the thread of ``request.root``, or starts a thread if that is None.
+    """
+    thread_id = None if request.root is None else check_message_id(request.root)
+    root_and_branch = None
     if group.info.is_left:
         reason = why_closed(group.info, await asyncio.to_thread(circle_of, peer, group.info))
         hint = N_("To write here, ask a member to invite your new identity.")
         raise ApiError("refused", reason, hint if group.info.is_earlier else "")
-    if thread is not None:
+    if thread_id is not None:
+        # The reply lists the thread's newest messages in ``branch``, so they must be indexed.
         await folded(peer)
-        found = await asyncio.to_thread(read_thread, peer, group, thread)
-        if not found.count:
+        thread = await asyncio.to_thread(read_thread, peer, group, thread_id)
+        if not thread.count:
             raise ApiError(
-                "not-found", N_("The message {id} is not in this conversation.", id=thread)
+                "not-found", N_("The message {id} is not in this conversation.", id=thread_id)
             )
-        place = thread, branch_of_answer(thread, causes_by_time(found.messages))
-    members = [each for each in group.info.members if each != peer.id]
-    prepared = await compose(peer, request, members, place, group.info.id)
+        root_and_branch = thread_id, branch_of_answer(thread_id, causes_by_time(thread.messages))
+    members = [feed for feed in group.info.members if feed != peer.id]
+    prepared = await compose(peer, request, members, root_and_branch, group.info.id)
+    # The prepared content lacks ``recps``, which counts towards the size. A message that is too
+    # long must be refused here, so that a dry run refuses it too.
     check_size(peer, {**prepared.content, "recps": [group.info.id]})
     return prepared

@@ -1,6 +1,9 @@
 """Requests and results of the methods for private groups.
 
-Those that other apps send too are in ``appkit/private_requests.py``.
+``service.py`` implements the methods. The requests that other apps send too are in
+``appkit/private_requests.py``. The docstrings of these classes go into the API reference.
+``IS_PRIVATE`` says that a method publishes nothing unencrypted, and a ``Hidden`` result shows no
+fields in its ``repr``, so that private text stays out of logs.
 """
 
 from collections.abc import Sequence
@@ -17,29 +20,36 @@ class GroupThread(Struct, frozen=True):
     """A thread of a group."""
 
     root: MsgId
+    """The id of the thread's first message."""
     count: int
-    """How many of its messages are stored here."""
+    """How many messages of the thread are stored here, including those not in ``messages``."""
     messages: list[DecryptedPost]
     """The first message and the newest replies."""
 
 
 class GroupInvitation(Hidden, frozen=True, rename="camel"):
-    """An invitation that is open or was declined. ``id`` and ``root`` are those of the group."""
+    """An invitation to a group that is open or was declined."""
 
     id: str
+    """The id of the group."""
     root: MsgId
+    """The id of the group's first message."""
     creator: FeedId
     invited_by: FeedId
     text: str
+    """What the inviter wrote. Lichen puts the name of the group or circle on the first line."""
     message: MsgId
     """The message that contains the invitation."""
     declined: bool
     is_request: bool = False
-    """Its sender is neither followed nor a fellow member."""
+    """The inviter is neither followed nor a member of one of the owner's circles or groups."""
     is_exposed: bool = False
     """An identity from which the owner has moved has the key of the group."""
     circle_name: str | None = None
-    """The name of the circle that it is for. Only the first ten of a list are examined."""
+    """The name of the circle that the invitation is for; null for a plain group.
+
+    Only the first ten invitations of a list are examined, so it is null for the others too.
+    """
 
 
 class GroupMember(Struct, frozen=True, rename="camel"):
@@ -49,11 +59,11 @@ class GroupMember(Struct, frozen=True, rename="camel"):
     invited_by: FeedId | None
     """Null for the creator, or if it is unknown."""
     host: FeedId | None = None
-    """Who keeps their key and so can read the group, as far as a common circle tells."""
+    """Who keeps the member's key and so can read the group, as far as a common circle tells."""
     is_keyless: bool = False
-    """They are not given the newest key, and so cannot read new messages."""
+    """The member is not given the group's newest key, and so cannot read new messages."""
     is_former: bool = False
-    """They are no longer in the group's circle, but can still read."""
+    """The member has left the group's circle or was removed from it, but can still read."""
 
 
 class Unsettled(Hidden, frozen=True):
@@ -62,7 +72,7 @@ class Unsettled(Hidden, frozen=True):
     text: str
     """An English sentence."""
     phrase: Json
-    """Its template and values, for translating it."""
+    """The sentence's template and values, for translating it; null if an app gave plain text."""
 
 
 class ListInvitations(Request[list[GroupInvitation]]):
@@ -88,7 +98,7 @@ class ListMembers(Request[list[GroupMember]]):
     METHOD = "groups.members"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
 
 
 class ListThreads(StreamRequest[GroupThread]):
@@ -97,7 +107,7 @@ class ListThreads(StreamRequest[GroupThread]):
     METHOD = "groups.threads"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
     limit: int = LIMIT_DEFAULT
     """From 1 to 200."""
 
@@ -108,7 +118,7 @@ class ReadGroupThread(StreamRequest[DecryptedPost]):
     METHOD = "groups.messages"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
     root: MsgId | None = None
     """The first message of the thread; required."""
     limit: int = LIMIT_DEFAULT
@@ -133,14 +143,16 @@ class CreateGroup(Request[GroupSummary]):
 class InviteToGroup(Request[list[GroupMember]]):
     """Give up to 15 people the key of a group, and return its members.
 
-    They can then read all of it, from the beginning. Refuses active and former members, blocked
-    people and, unless the owner is the creator, people who do not follow the creator.
+    They can then read all of it, from the beginning. Refuses members who are known to have joined,
+    former members, blocked people and, unless the owner is the creator, people who do not follow
+    the creator. Those might lack the group's first message, without which an invitation cannot be
+    verified.
     """
 
     METHOD = "groups.invite"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
     people: Sequence[FeedId] = ()
     text: str = ""
     """A note for the invited people."""
@@ -170,19 +182,21 @@ class ListUnsettled(Request[list[Unsettled]]):
     METHOD = "groups.unsettled"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
 
 
 class WriteAnyway(Request[list[FeedId]]):
-    """Allow writing although members have changed to a key that the minutes here do not name.
+    """Allow writing with the old key, although members have changed to an unknown one.
 
-    Somebody who was removed for good may then read along. Return those members.
+    The steward's messages that name the new key have not arrived here. Somebody who was removed for
+    good may therefore read what the owner writes. Return the members who have changed keys, or an
+    empty list if there was nothing to allow.
     """
 
     METHOD = "groups.writeAnyway"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
 
 
 class LeaveGroup(Request[GroupSummary]):
@@ -191,6 +205,6 @@ class LeaveGroup(Request[GroupSummary]):
     METHOD = "groups.leave"
     IS_PRIVATE = True
     group: str
-    """Its id, its root, or its name if no other group has the same."""
+    """The group's id, its root, or its name if no other group has the same."""
     anyway: bool = False
     """Leave even if ``groups.unsettled`` lists something."""

@@ -1,7 +1,16 @@
-"""The circles of a group, and the one that the group was made for. Thread-safe.
+"""The circles of a private group, and the one that the group was made for. Thread-safe.
 
-A private circle gets a group of the same name. Pages show such a group as the circle's chat. Any
-other group keeps its own name and pages, whatever circles are founded in it.
+A group is a set of people who share a key. A *circle* is a set of people who decide together, whose
+steward records the members in its *minutes*. A private circle lives in a group, and one group can
+hold several circles.
+
+Starting a private circle normally creates a group of the same name. Pages show such a group as the
+circle's chat, under the circle's current name. Any other group keeps its own name and pages,
+whatever circles are founded in it. ``made_for`` tells the two kinds apart by the first names, so
+renaming either one later changes nothing.
+
+A deputy can replace the steward by founding a *continuation*: a new circle that takes the place of
+the old one. A circle with its continuations is a ``Community``.
 """
 
 from collections.abc import Sequence
@@ -16,12 +25,15 @@ from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, MsgId, Peer, clea
 from lichen.sdk.web import segment_of
 
 NAMING_OFFSET = 2
-"""A new group's messages are its root, the creator's membership, and its name."""
+"""How far after a group's root its first name is, in the creator's feed.
+
+Creating a group publishes the root, the creator's membership and the name in one transaction.
+"""
 
 
-def circle_path(key: MsgId) -> str:
+def circle_path(circle_id: MsgId) -> str:
     """Return the path of a circle."""
-    return f"/circles/{segment_of(key)}"
+    return f"/circles/{segment_of(circle_id)}"
 
 
 def name_of(circle: CircleState) -> str:
@@ -30,61 +42,81 @@ def name_of(circle: CircleState) -> str:
 
 
 def made_for(circles: Sequence[Circle], creator: FeedId, first_name: str) -> Circle | None:
-    """Return the creator's first circle, unless it began with another name than its group."""
+    """Return the circle that a group was made for, among the circles of that group.
+
+    That is the first circle of the group's creator, if it began with the group's ``first_name`` or
+    the group began without a name. Otherwise return None.
+    """
     first = first_by(circles, creator)
-    return first if first and first_name in {"", name_of(first.minutes[0].state)} else None
+    if first and first_name in {"", name_of(first.minutes[0].state)}:
+        return first
+    return None
 
 
 def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
-    """Return the circle whose chat a group is."""
+    """Return the circle whose chat a group is, or None for a plain group.
+
+    If the circle that the group was made for has been continued, return the latest continuation.
+    """
     circles = circles_in_force(peer, info.id)
     first = made_for(circles, info.creator, _first_name(peer, info)) if circles else None
     return followed_community(peer, first).latest if first else None
 
 
 def count_readers(peer: Peer, info: GroupInfo, circle: Circle | None) -> int:
-    """Count the people who can read a group. ``circle`` is the result of ``circle_of``."""
+    """Count the people who can read a group. ``circle`` is the result of ``circle_of``.
+
+    A member whose key the circle has replaced counts once, even if both keys can read.
+    """
     readers = {*info.readers}
     return len(readers.difference(second_keys(peer, readers, circle) if circle else ()))
 
 
 def former_members(peer: Peer, info: GroupInfo, circle: Circle | None) -> list[FeedId]:
-    """Return who can still read a group, although they are no longer in it or in its circle."""
-    gone: set[FeedId] = set()
+    """Return who can still read a group, although they have left it or its circle.
+
+    Leaving or being removed takes no key away. ``circle`` is the result of ``circle_of``.
+    """
+    ex_members: set[FeedId] = set()
     if circle is not None:
         community = peer.circles.community(circle)
-        gone.update(*(listed.ever_members for listed in community.line))
-        gone.difference_update(community.here())
-    return [feed for feed in info.readers if feed in gone or feed in info.former]
+        ex_members.update(*(line_circle.ever_members for line_circle in community.line))
+        ex_members.difference_update(community.here())
+    return [feed for feed in info.readers if feed in ex_members or feed in info.former]
 
 
-def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
+def is_founding(peer: Peer, info: GroupInfo, message_id: MsgId) -> bool:
     """Return whether a message founded the circle that its group was made for."""
     circles = peer.circles.in_group(info.id)
-    if all(each.id != key for each in circles):
+    # A shortcut for most messages, which spares looking up the group's first name.
+    if all(circle.id != message_id for circle in circles):
         return False
     first = made_for(circles, info.creator, _first_name(peer, info))
-    return first is not None and first.id == key
+    return first is not None and first.id == message_id
 
 
 def _first_name(peer: Peer, info: GroupInfo) -> str:
+    """Return the name that a group was created with; empty if it had none or that is missing."""
     root = peer.log.get(info.root)
     naming = peer.log.at(root.author, root.sequence + NAMING_OFFSET) if root else None
     opened = peer.private.get(naming.key) if naming else None
     return (parse_name(opened.content, info.id) or "") if opened else ""
 
 
-def circles_in(peer: Peer, group: str) -> list[Circle]:
-    """Return the circles of a group, except those that a deputy continues.
+def circles_in(peer: Peer, group_id: str) -> list[Circle]:
+    """Return the circles of a group to link to, without those that a listed one continues.
 
-    One that a blocked person has founded is left out, unless the owner has joined it.
+    Undone continuations are left out too. So is a circle that a blocked person has founded, unless
+    the owner has joined it.
     """
     blocks = blocked(peer)
-    in_group = circles_in_force(peer, group)
-    found = [each for each in in_group if each.founder not in blocks or each.has_joined(peer.id)]
-    shown_ids = {circle.id for circle in found}
+    in_group = circles_in_force(peer, group_id)
+    wanted = [
+        circle for circle in in_group if circle.founder not in blocks or circle.has_joined(peer.id)
+    ]
+    wanted_ids = {circle.id for circle in wanted}
     return [
         circle
-        for circle in found
-        if shown_ids.isdisjoint(later.id for later in peer.circles.community(circle).after(circle))
+        for circle in wanted
+        if wanted_ids.isdisjoint(later.id for later in peer.circles.community(circle).after(circle))
     ]

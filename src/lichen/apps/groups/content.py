@@ -1,7 +1,11 @@
-"""The messages that name a group and add members to it.
+"""Reads and writes the contents that name a private group, and reads those that add members.
 
-Other programs write these too, so a member of the wrong type counts as absent. A group is named by
-an ``about`` message whose subject is the group's id or its root.
+A group is named by an ``about`` message whose subject is the group's id, or its *root*: the id of
+its first message, which each message of the group repeats in ``tangles.group``. Other programs
+write these messages too, so a field of the wrong type counts as absent.
+
+The argument ``group`` is the id of the group whose key decrypted the content. A content that is
+about another group is ignored.
 """
 
 from lichen.feed.boxes.groups import AddMember, parse_group_content
@@ -18,7 +22,8 @@ ADD = "group/add-member"
 def parse_name(content: dict[str, JsonValue], group: str) -> str | None:
     """Return the name that a message gives its group, as one line, or None if it gives none.
 
-    An empty string retracts an earlier name.
+    An empty string means that the author retracts their earlier name, with ``{remove: true}``. A
+    blank name retracts nothing, and gives None.
     """
     if content.get("type") != ABOUT:
         return None
@@ -30,11 +35,13 @@ def parse_name(content: dict[str, JsonValue], group: str) -> str | None:
     name = content.get("name")
     if isinstance(name, dict) and name.get("remove"):
         return ""
-    return clean_line(name, NAME_CHARACTERS_MAX) or None if isinstance(name, str) else None
+    if not isinstance(name, str):
+        return None
+    return clean_line(name, NAME_CHARACTERS_MAX) or None
 
 
 def parse_added(content: dict[str, JsonValue], group: str) -> tuple[FeedId, ...]:
-    """Return the feeds that a message adds to the group."""
+    """Return the feeds that an invitation adds to the group; none for any other content."""
     parsed = parse_group_content(content)
     return parsed.members if isinstance(parsed, AddMember) and parsed.group.id == group else ()
 

@@ -1,7 +1,19 @@
-"""Queries for the list of groups, the chat and the threads of a group, and one thread.
+"""Queries for the list of private groups, the chat and the threads of a group, and one thread.
+
+Pages and API methods call them, mostly in a thread. They find messages in the tables of
+``view.py``, which has no texts, and then decrypt those to show. Besides posts, a group shows the
+messages of other apps that start a thread, such as polls (``shown_types``).
+
+Members' feeds may arrive one after another, so there are two orders. Messages are *shown* by the
+time of writing (``_ms``). What is *unread* goes by ``received_no`` (``_no``), the position in this
+peer's log: a *read mark* is the number up to which the owner has read. What was written long before
+the owner was invited is *history*, and is never unread.
 
 Messages by blocked people, and the posts of muted ones, are left out and counted. A post that the
-steward has hidden keeps its place without its text, and is never unread.
+steward of the group's circle has hidden keeps its place without its text, and is never unread.
+
+In the SQL, ``json_each`` unpacks a list that is passed as JSON, ``CROSS JOIN`` fixes the order of
+the tables, and ``+`` before a column keeps SQLite from using an index for that condition.
 """
 
 from collections import Counter
@@ -32,23 +44,26 @@ from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark
 UNREAD_SEARCH_MAX = 1_000
 """How many of a group's most recently active threads are searched for unread messages."""
 HIDDEN_SEARCH_MAX = 30
-"""How many of a group's newest messages are searched for one that its row can show."""
+"""How many of a group's newest messages are searched for a preview, if the last one is left out."""
 THREADS_MAX = 20
 """Threads per page."""
 REPLIES_SHOWN = 2
 """How many of a thread's newest replies a list of threads has."""
 FIRST_MEMBERS = 4
-"""Three avatars are shown, and the owner's is skipped."""
+"""How many members stand for a group: enough for three avatars after skipping the owner's."""
 MESSAGES_MAX = 100
 """Messages per page of a thread."""
 LATE_MAX = 20
 """The most unread messages that a chat adds to its page although they belong on an earlier one."""
 HISTORY_MARGIN_MS = 7 * 86_400_000
 """History was written at least this long before an invitation, and arrives this soon after it."""
+_QUICK_THREADS_MAX = 10
+"""How many threads of a group ``count_with_unread`` tries before it searches all of them."""
 
 Cursor = tuple[int, int]
 """A position in a group: the time and ``received_no`` of a message, or of a thread's last one."""
 FIRST: Cursor = (EVERYTHING, EVERYTHING)
+"""The cursor of the first page. It is later than every message."""
 
 
 class Group(msgspec.Struct, frozen=True):
@@ -59,12 +74,12 @@ class Group(msgspec.Struct, frozen=True):
 
     @property
     def mark(self) -> bytes:
-        """Return its key in the tables."""
+        """Return the group's ``group_id`` in the tables."""
         return group_mark(self.info.id)
 
     @property
     def first_members(self) -> tuple[FeedId, ...]:
-        """Return the members whose avatars and names represent it."""
+        """Return the members whose avatars and names represent the group."""
         return self.info.members[:FIRST_MEMBERS]
 
 
@@ -74,24 +89,29 @@ class Summary(msgspec.Struct, frozen=True):
     group: Group
     unread: int = 0
     last_ms: int = 0
+    """When the last message was written; 0 if the group has none."""
     last: PrivatePost | None = None
+    """The last message that is shown, if one was found."""
 
 
 class Thread(msgspec.Struct, frozen=True):
-    """A page of a thread. ``root`` is None if it is missing or its author is hidden.
-
-    ``count`` covers all stored messages of the thread. ``earlier_before`` is the ``before`` of the
-    previous page, or None.
-    """
+    """One page of a thread's messages."""
 
     key: MsgId
+    """The id of the thread's root."""
     root: PrivatePost | None
+    """None if it is missing, is no message of this group, or is left out by a block or mute."""
     replies: tuple[PrivatePost, ...]
     count: int
+    """How many messages of the thread are stored, on all pages; 0 if the group lacks it."""
     hidden_count: int = 0
+    """How many messages of this page are left out because of a block or mute."""
     read_to_no: int = 0
+    """How far the owner had read the thread."""
     newest_no: int = 0
+    """The highest ``received_no`` on this page, up to which seeing it marks the thread as read."""
     earlier_before: int | None = None
+    """The ``before`` for the page of earlier replies; None if there are none."""
 
     @property
     def messages(self) -> tuple[PrivatePost, ...]:
@@ -100,11 +120,12 @@ class Thread(msgspec.Struct, frozen=True):
 
 
 class Talk(msgspec.Struct, frozen=True):
-    """A page of a group's chat. ``earlier_before`` is the cursor of the previous page, or None."""
+    """One page of a group's chat, which merges the messages of all its threads."""
 
     messages: tuple[PrivatePost, ...]
     hidden_count: int
     earlier_before: Cursor | None
+    """The cursor for the page of earlier messages; None if there are none."""
 
 
 class Threads(msgspec.Struct, frozen=True):
@@ -115,29 +136,34 @@ class Threads(msgspec.Struct, frozen=True):
 
 
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
-    """Return groups with their names. A name given by a blocked creator is the last resort."""
-    known = {group_mark(info.id): info for info in infos}
+    """Return groups with their names: the latest that a member who is not blocked has given.
+
+    Failing that, a group has its creator's name for it, even if the creator is blocked, or else the
+    name that was saved when the creator's feed was removed from this computer.
+    """
+    info_by_mark = {group_mark(info.id): info for info in infos}
     blocks = frozenset(map(feed_mark, blocked(peer)))
-    claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}
-    by_creator = {mark: info.saved_name for mark, info in known.items()}
+    claims: dict[bytes, list[Claim]] = {mark: [] for mark in info_by_mark}
+    by_creator = {mark: info.saved_name for mark, info in info_by_mark.items()}
     for mark, feed, said_ms, name in peer.private.views.read(
         "SELECT group_id, feed, said_ms, name FROM json_each(?) g"
         " CROSS JOIN groups_names ON group_id = unhex(g.value)",
-        (_listed(known),),
+        (_as_hex_list(info_by_mark),),
     ):
-        if feed == feed_mark(known[_bytes(mark)].creator):
+        if feed == feed_mark(info_by_mark[_bytes(mark)].creator):
             by_creator[_bytes(mark)] = str(name)
         if feed not in blocks:
             claims[_bytes(mark)].append(Claim(str(name), _number(said_ms)))
     return [
-        Group(info, choose_name(claims[mark]) or by_creator[mark]) for mark, info in known.items()
+        Group(info, choose_name(claims[mark]) or by_creator[mark])
+        for mark, info in info_by_mark.items()
     ]
 
 
 def find_group(peer: Peer, root: MsgId) -> Group | None:
     """Return the group with this root, or None if the owner never joined it."""
-    found = groups_of(peer, [info for info in peer.groups.all() if info.root == root])
-    return found[0] if found else None
+    groups = groups_of(peer, [info for info in peer.groups.all() if info.root == root])
+    return groups[0] if groups else None
 
 
 def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
@@ -145,33 +171,41 @@ def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
     rows = peer.private.views.read(
         "SELECT feed, invited_by FROM groups_inviters WHERE group_id = ?", (group.mark,)
     )
-    return {FeedId(str(feed)): FeedId(str(by)) for feed, by in rows if feed != by}
+    return {FeedId(str(feed)): FeedId(str(inviter)) for feed, inviter in rows if feed != inviter}
 
 
 def has_posted(peer: Peer, group: Group) -> bool:
     """Return whether the owner has written in a group's chat. Joining and voting do not count."""
-    ask = "SELECT 1 FROM groups_said WHERE group_id = ? AND feed = ? AND type = 'post' LIMIT 1"
-    return bool(peer.private.views.read(ask, (group.mark, feed_mark(peer.id))))
+    query = "SELECT 1 FROM groups_said WHERE group_id = ? AND feed = ? AND type = 'post' LIMIT 1"
+    return bool(peer.private.views.read(query, (group.mark, feed_mark(peer.id))))
 
 
 def active_members(peer: Peer, group: Group) -> set[FeedId]:
-    """Return the members who are known to have joined; the others may have declined."""
+    """Return the members who are known to have joined; the others may have declined.
+
+    Nobody is told whether an invitation is accepted. So these are the owner, the creator, and those
+    who have written or have invited somebody.
+    """
     rows = peer.private.views.read(
         "SELECT DISTINCT feed FROM groups_said"
         " WHERE group_id = ? AND type IN (SELECT value FROM json_each(?))",
         (group.mark, shown_types(peer)),
     )
-    marks = {mark for (mark,) in rows}
-    wrote = (feed for feed in group.info.members if feed_mark(feed) in marks)
+    author_marks = {mark for (mark,) in rows}
+    wrote = (feed for feed in group.info.members if feed_mark(feed) in author_marks)
     known = {peer.id, group.info.creator, *wrote, *inviters(peer, group).values()}
     return known.intersection(group.info.members)
 
 
 def summaries(peer: Peer, infos: Iterable[GroupInfo] | None = None) -> list[Summary]:
-    """Return these groups, or all, by latest activity; unread ones first and left ones last."""
+    """Return the summaries of these groups, or of all for None.
+
+    Groups with unread messages come first and left ones last, each part with the latest activity
+    first.
+    """
     groups = groups_of(peer, peer.groups.all() if infos is None else infos)
     unread = count_unread(peer, groups)
-    places = {
+    last_cursors = {
         _bytes(mark): (_number(last_ms), _number(last_no))
         for mark, last_ms, last_no in peer.private.views.read(
             "SELECT group_id, last_ms, last_no FROM json_each(?) g"
@@ -179,33 +213,37 @@ def summaries(peer: Peer, infos: Iterable[GroupInfo] | None = None) -> list[Summ
             " (SELECT thread FROM groups_threads WHERE group_id = unhex(g.value)"
             "  AND type IN (SELECT value FROM json_each(?))"
             "  ORDER BY last_ms DESC, last_no DESC LIMIT 1)",
-            (_listed(group.mark for group in groups), shown_types(peer)),
+            (_as_hex_list(group.mark for group in groups), shown_types(peer)),
         )
     }
-    stored = peer.log.at_numbers([number for _ms, number in places.values()])
-    opened = filter(None, (open_message(peer, each) for each in stored))
-    last = {each.stored.received_no: each for each in shown_in_group(peer, opened)}
-    found = []
+    stored = peer.log.at_numbers([number for _ms, number in last_cursors.values()])
+    opened = filter(None, (open_message(peer, message) for message in stored))
+    last_posts = {post.stored.received_no: post for post in shown_in_group(peer, opened)}
+    listed = []
     for group in groups:
-        last_ms, number = places.get(group.mark, (0, 0))
-        summary = Summary(group, unread[group.mark], last_ms, last.get(number))
-        found.append(_with_visible_last(peer, summary) if number and not summary.last else summary)
-    found.sort(key=lambda each: each.last_ms, reverse=True)
-    return sorted(found, key=lambda each: (each.group.info.is_left, not each.unread))
+        last_ms, number = last_cursors.get(group.mark, (0, 0))
+        summary = Summary(group, unread[group.mark], last_ms, last_posts.get(number))
+        if number and not summary.last:  # the last message is left out, as by a block or mute
+            summary = _with_visible_last(peer, summary)
+        listed.append(summary)
+    listed.sort(key=lambda summary: summary.last_ms, reverse=True)
+    return sorted(listed, key=lambda summary: (summary.group.info.is_left, not summary.unread))
 
 
 def _with_visible_last(peer: Peer, summary: Summary) -> Summary:
-    """Return a summary whose last message is hidden with the newest one that is shown."""
-    shown = read_talk(peer, summary.group, HIDDEN_SEARCH_MAX).messages
-    if not shown:
+    """Return the summary with the newest visible message as its last, if one is found."""
+    messages = read_talk(peer, summary.group, HIDDEN_SEARCH_MAX).messages
+    if not messages:
         return summary
-    return msgspec.structs.replace(summary, last_ms=int(shown[-1].shown_ms), last=shown[-1])
+    return msgspec.structs.replace(summary, last_ms=int(messages[-1].shown_ms), last=messages[-1])
 
 
 def history_of(peer: Peer, group: Group) -> History:
-    """Return what was written in a group long before the owner was first invited.
+    """Return the bounds of what was written long before the owner was first invited.
 
-    What arrives much later is no history, since its author's clock may be wrong.
+    A newcomer would otherwise be told of years of unread messages. What arrives much later than the
+    invitation is no history, since its author's clock may be wrong. The empty ``History`` covers
+    nothing, and is returned for the creator, or if the group has no such old message.
     """
     rows = peer.private.views.read(
         "SELECT said_ms, received_no FROM groups_inviters WHERE group_id = ?1 AND feed = ?2"
@@ -215,24 +253,36 @@ def history_of(peer: Peer, group: Group) -> History:
     invitations = peer.log.at_numbers([_number(rows[0][1])]) if rows else []
     if not invitations or group.info.creator == peer.id:
         return History()
+    invited_ms = _number(rows[0][0])
     last_no = peer.log.last_no_at(invitations[0].received_ms + HISTORY_MARGIN_MS)
-    return History(_number(rows[0][0]) - HISTORY_MARGIN_MS, last_no)
+    return History(before_ms=invited_ms - HISTORY_MARGIN_MS, last_no=last_no)
 
 
 def count_with_unread(peer: Peer, groups: Sequence[Group]) -> int:
-    """Count the groups with unread messages. The newest few threads usually settle that."""
-    found = count_unread(peer, groups, threads_max=10)
-    return len(found) + len(count_unread(peer, (each for each in groups if each.mark not in found)))
+    """Count the groups that have unread messages, for the menu.
+
+    One unread message settles a group, so only those without one in their newest threads are
+    searched in full.
+    """
+    unread_counts = count_unread(peer, groups, threads_max=_QUICK_THREADS_MAX)
+    undecided = (group for group in groups if group.mark not in unread_counts)
+    return len(unread_counts) + len(count_unread(peer, undecided))
 
 
 def count_unread(
     peer: Peer, groups: Iterable[Group], threads_max: int | None = None
 ) -> Counter[bytes]:
-    """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
-    unread = []
-    with_unread = set()
+    """Count the unread messages by ``Group.mark``. Left groups and those with none have no entry.
+
+    Own messages, history, and messages that are deleted, hidden or left out do not count. Only the
+    ``threads_max`` threads of each group that last received a message are searched; None means
+    ``UNREAD_SEARCH_MAX``.
+    """
+    unread_threads = []
+    unread_group_ids = set()
     types = shown_types(peer)
-    for group in (each for each in groups if not each.info.is_left):
+    # First find the threads that have grown since their read marks, which are not in these tables.
+    for group in (group for group in groups if not group.info.is_left):
         history = history_of(peer, group)
         for thread, newest_no, type_ in peer.private.views.read(
             "SELECT thread, newest_no, type FROM groups_threads"
@@ -241,14 +291,17 @@ def count_unread(
             (group.mark, read_to(peer, group), *history, types, threads_max or UNREAD_SEARCH_MAX),
         ):
             key = msg_id_from_bytes(_bytes(thread))
+            # The chat belongs to this circle, so its founding is no news.
             if type_ == CIRCLE and is_founding(peer, group.info, key):
                 continue
-            read_no = _read_to(peer, group, key)
+            read_no = _thread_read_to(peer, group, key)
             if _number(newest_no) > read_no:
-                unread.append((group.mark.hex(), _bytes(thread).hex(), read_no, *history))
-                with_unread.add(group.info.id)
-    hidden = orjson.dumps(hidden_numbers(peer, with_unread)).decode()
-    silent = as_marks(silent_in_groups(peer))
+                unread_threads.append((group.mark.hex(), _bytes(thread).hex(), read_no, *history))
+                unread_group_ids.add(group.info.id)
+    hidden_by_steward = orjson.dumps(hidden_numbers(peer, unread_group_ids)).decode()
+    blocked_or_muted = as_marks(silent_in_groups(peer))
+    # Then count their messages. Each ``t.value`` is a tuple of ``unread_threads``: the group, the
+    # thread, its read mark, and the time and number that bound the history.
     rows = peer.private.views.read(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
@@ -260,15 +313,22 @@ def count_unread(
         " AND NOT EXISTS (SELECT 1 FROM private_revisions"
         "  WHERE original = groups_said.received_no AND is_deletion = 1)"
         " AND groups_said.type IN (SELECT value FROM json_each(?)) GROUP BY 1",
-        (orjson.dumps(unread).decode(), _never_unread(peer), silent, hidden, types),
+        (
+            orjson.dumps(unread_threads).decode(),
+            _never_unread(peer),
+            blocked_or_muted,
+            hidden_by_steward,
+            types,
+        ),
     )
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
 
 def open_message(peer: Peer, stored: Stored) -> PrivatePost | None:
-    """Decrypt a message from a group's tables; return None if that is not possible any more.
+    """Decrypt a message from a group's tables; None if it is unreadable or of no shown type.
 
-    The tables record which key decrypted it. The group named in its content is only a claim.
+    The caller need not check its group: the tables record which key decrypted it, whereas the group
+    named in its content is only a claim.
     """
     opened = peer.private.get(stored.key)
     return None if opened is None else PrivatePost.read(peer, opened)
@@ -277,9 +337,14 @@ def open_message(peer: Peer, stored: Stored) -> PrivatePost | None:
 def read_talk(
     peer: Peer, group: Group, limit: int, before: Cursor | None = None, late_after: int = 0
 ) -> Talk:
-    """Return the newest messages of all threads of a group by their time, in causal order.
+    """Return a page of a group's chat: the last ``limit`` messages written before a cursor.
 
-    Older ones that were received after ``late_after`` are added, if they are few and no history.
+    They are ordered by time, except that each comes after those that it replies to or that its
+    author had seen.
+
+    A message that arrives late may belong on an earlier page, where the owner would miss it. So
+    older messages with a ``received_no`` above ``late_after`` are added, unless they are history,
+    or there are more than ``LATE_MAX``. 0 adds none.
     """
     types = shown_types(peer)
     rows = peer.private.views.read(
@@ -289,6 +354,7 @@ def read_talk(
         " ORDER BY at_ms DESC, received_no DESC LIMIT ?",
         (group.mark, *(before or FIRST), types, limit + 1),
     )
+    # The extra row only tells whether there is an earlier page.
     cursors = [(_number(at_ms), _number(number)) for at_ms, number in rows]
     numbers = [number for _ms, number in cursors[:limit]]
     earlier = cursors[limit - 1] if len(cursors) > limit else None
@@ -301,11 +367,14 @@ def read_talk(
             " AND s.type IN (SELECT value FROM json_each(?5)) LIMIT ?6",
             (group.mark, late_after, *earlier, types, LATE_MAX + 1, *history_of(peer, group)),
         )
-        numbers += [_number(number) for (number,) in late if len(late) <= LATE_MAX]
-    seen, hidden_count = _open_all(peer, group, numbers)
-    causes = causes_by_time(seen.values())
-    order = causal_order({key: (*each, *seen[key].previous) for key, each in causes.items()})
-    return Talk(tuple(seen[key] for key in order), hidden_count, earlier)
+        if len(late) <= LATE_MAX:
+            numbers += [_number(number) for (number,) in late]
+    posts, hidden_count = _open_all(peer, group, numbers)
+    causes = causes_by_time(posts.values())
+    order = causal_order(
+        {key: (*replied_to, *posts[key].previous) for key, replied_to in causes.items()}
+    )
+    return Talk(tuple(posts[key] for key in order), hidden_count, earlier)
 
 
 def last_received(peer: Peer, group: Group) -> int:
@@ -321,7 +390,7 @@ def last_received(peer: Peer, group: Group) -> int:
 def thread_keys(
     peer: Peer, group: Group, before: Cursor | None = None, limit: int = THREADS_MAX
 ) -> tuple[list[MsgId], Cursor | None]:
-    """Return the roots of the most recently active threads, and the cursor of the next page."""
+    """Return the roots of the most recently active threads, and the next page's cursor or None."""
     rows = peer.private.views.read(
         "SELECT thread, last_ms, last_no FROM groups_threads"
         " WHERE group_id = ? AND (last_ms, last_no) < (?, ?)"
@@ -352,48 +421,49 @@ def read_thread(
     limit: int = MESSAGES_MAX,
 ) -> Thread:
     """Return a thread's root and its newest replies, or those before a ``received_no``."""
-    place = (group.mark, msg_key_bytes(thread))
-    first = peer.log.get(thread)
-    root_no = 0 if first is None else first.received_no
+    thread_key = (group.mark, msg_key_bytes(thread))
+    stored_root = peer.log.get(thread)
+    root_no = 0 if stored_root is None else stored_root.received_no
     ((count, is_root_here),) = peer.private.views.read(
         "SELECT count(*), ifnull(max(received_no = ?), 0) FROM groups_said"
         " WHERE group_id = ? AND thread = ? AND type IN (SELECT value FROM json_each(?))",
-        (root_no, *place, shown_types(peer)),
+        (root_no, *thread_key, shown_types(peer)),
     )
-    root = open_message(peer, first) if first is not None and is_root_here else None
+    # A group can reply privately to a public thread, whose root is then no message of the group.
+    root = open_message(peer, stored_root) if stored_root is not None and is_root_here else None
     numbers = [
         _number(number)
         for (number,) in peer.private.views.read(
             "SELECT received_no FROM groups_said"
             " WHERE group_id = ? AND thread = ? AND received_no < ? AND received_no != ?"
             " ORDER BY received_no DESC LIMIT ?",
-            (*place, before or EVERYTHING, root_no, limit + 1),
+            (*thread_key, before or EVERYTHING, root_no, limit + 1),
         )
     ]
-    shown = numbers[:limit]
-    seen, hidden_count = _open_all(peer, group, shown)
+    page_numbers = numbers[:limit]
+    replies, hidden_count = _open_all(peer, group, page_numbers)
     is_root_hidden = root is not None and not shown_in_group(peer, [root])
     return Thread(
-        thread,
-        None if is_root_hidden else root,
-        tuple(seen[key] for key in causal_order(causes_by_time(seen.values()))),
-        _number(count),
-        hidden_count + is_root_hidden,
-        _read_to(peer, group, thread),
-        max([root_no, *shown]),
-        shown[-1] if len(numbers) > limit else None,
+        key=thread,
+        root=None if is_root_hidden else root,
+        replies=tuple(replies[key] for key in causal_order(causes_by_time(replies.values()))),
+        count=_number(count),
+        hidden_count=hidden_count + is_root_hidden,
+        read_to_no=_thread_read_to(peer, group, thread),
+        newest_no=max([root_no, *page_numbers]),
+        earlier_before=page_numbers[-1] if len(numbers) > limit else None,
     )
 
 
 def _open_all(
     peer: Peer, group: Group, numbers: Sequence[int]
 ) -> tuple[dict[MsgId, PrivatePost], int]:
-    """Return the messages that are shown, and the number of those by hidden people."""
+    """Decrypt messages; return the visible ones by id, and how many a block or mute leaves out."""
     hidden = hidden_in(peer, group.info.id)
-    posts = (PrivatePost.read(peer, each, hidden) for each in peer.private.at_numbers(numbers))
-    found = [*filter(None, posts)]
-    seen = {each.key: each for each in shown_in_group(peer, found)}
-    return seen, len(found) - len(seen)
+    posts = (PrivatePost.read(peer, opened, hidden) for opened in peer.private.at_numbers(numbers))
+    readable = [*filter(None, posts)]
+    visible = {post.key: post for post in shown_in_group(peer, readable)}
+    return visible, len(readable) - len(visible)
 
 
 def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...]]:
@@ -404,10 +474,10 @@ def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...
     return {post.key: post.causes for post in sorted(posts, key=attrgetter("shown_ms", "key"))}
 
 
-def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
-    """Mark a thread as read up to its newest visible message. Raises StoreError."""
-    if found.newest_no > found.read_to_no:
-        peer.mark_read(mark_of_group(group.info.id, found.key), found.newest_no)
+def mark_thread_read(peer: Peer, group: Group, thread: Thread) -> None:
+    """Mark a thread as read up to a page's ``newest_no``. Raises StoreError."""
+    if thread.newest_no > thread.read_to_no:
+        peer.mark_read(mark_of_group(group.info.id, thread.key), thread.newest_no)
 
 
 def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
@@ -420,8 +490,11 @@ def read_to(peer: Peer, group: Group) -> int:
     return peer.read_to(mark_of_group(group.info.id))
 
 
-def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
-    """Return the latest read mark of a thread, of its group, and of its root's own page."""
+def _thread_read_to(peer: Peer, group: Group, thread: MsgId) -> int:
+    """Return how far a thread is read, on its own page, in the chat, or on its root's page.
+
+    The last is the page that another app has for the root, such as that of a poll.
+    """
     marks = (
         mark_of_group(group.info.id, thread),
         mark_of_group(group.info.id),
@@ -435,7 +508,8 @@ def _never_unread(peer: Peer) -> str:
     return as_marks({*peer.private.own_ids, *blocked(peer)})
 
 
-def _listed(marks: Iterable[bytes]) -> str:
+def _as_hex_list(marks: Iterable[bytes]) -> str:
+    """Return the keys of groups as a JSON list for SQL, which reads them with ``unhex``."""
     return orjson.dumps([mark.hex() for mark in marks]).decode()
 
 

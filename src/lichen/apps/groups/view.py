@@ -1,11 +1,27 @@
-"""The view of groups: their threads, their names, and who invited whom.
+"""The view of private groups: tables of their threads, their names, and who invited whom.
 
-A message belongs to the group whose key decrypted it. Its text is not copied, but decrypted again
-for display. The fold is independent of order: a thread only gains messages and records the latest,
-a member's later name replaces an earlier one, and the first invitation counts.
+A *view* is a set of tables that is built by *folding* decrypted messages, and ``queries.py`` reads
+this one. A message belongs to the group whose key decrypted it, whatever its content claims. Its
+text is not copied, but decrypted again for display.
 
-Messages of all types that may start a thread are stored, and queries choose among them. A thread's
-``type`` is that of its root until it has a post.
+Messages may be folded in any order, and more than once, with the same result: a thread only gains
+messages and records the latest, a member's later name replaces an earlier one, and the earliest
+invitation counts.
+
+Posts are stored, and so are messages of all types that may start a thread, such as polls. Queries
+choose the types to show, so installing an app needs no new fold.
+
+    groups_said      a row for each message
+    groups_threads   a row for each thread; ``type`` is its root's until it has a post, so that a
+                     thread with a post is shown even if its root is not
+    groups_names     the last name that each member gave the group; empty if retracted
+    groups_inviters  who first invited each member
+
+``thread`` is the id of the root as bytes, and ``received_no`` a position in this peer's log.
+``at_ms`` and ``said_ms`` are the author's time, or the time of receipt if that claim is
+implausible. ``last_ms`` and ``last_no`` belong to the message of a thread that was written last,
+and ``newest_no`` to the one that arrived last. An integer ``feed`` is a ``feed_mark``, the start of
+the author's key.
 """
 
 from collections.abc import Sequence
@@ -58,15 +74,21 @@ WHERE (excluded.said_ms, excluded.received_no) < (said_ms, received_no)
 
 
 def group_mark(group: str) -> bytes:
-    """Return the key of a group in the tables: the bytes of its id."""
+    """Return the ``group_id`` under which the tables store a group: the bytes of its id."""
     return msg_key_bytes(MsgId(group))
 
 
-def _correct_time(db: apsw.Connection, mark: bytes, thread: bytes, number: int, at_ms: int) -> None:
-    """Set the time of a message that is folded again. It changes if the clock was ahead."""
-    db.execute(_CORRECT_MESSAGE, (mark, thread, number, at_ms))
+def _correct_time(
+    db: apsw.Connection, group_key: bytes, thread: bytes, received_no: int, at_ms: int
+) -> None:
+    """Update the time of a message that is folded again, and its thread's last message.
+
+    If this computer's clock was ahead, the store corrects the times of receipt and folds those
+    messages again. A time can then go down, which ``_ADD_THREAD`` alone would not record.
+    """
+    db.execute(_CORRECT_MESSAGE, (group_key, thread, received_no, at_ms))
     if db.changes():
-        db.execute(_CORRECT_THREAD, (mark, thread))
+        db.execute(_CORRECT_THREAD, (group_key, thread))
 
 
 class GroupsView:
@@ -100,20 +122,24 @@ class GroupsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Record messages, names and invitations."""
         for row in rows:
+            # Skip conversations, contents that are still encrypted, and a git repository in the
+            # group.
             if row.group is None or isinstance(row.content, str) or is_of_repository(row.content):
                 continue
-            mark = group_mark(row.group)
+            group_key = group_mark(row.group)
             at_ms = int(believable_ms(row.timestamp, row.received_ms))
             type_ = listed_type(row.content)
             name = parse_name(row.content, row.group)
             author = feed_mark(row.author)
+            # None stands for reactions, edits and the like. Names and invitations have their own
+            # tables.
             if type_ not in {None, ABOUT, ADD}:
                 thread = msg_key_bytes(parse_place(row.content).root or row.key)
-                db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, author, type_, at_ms))
-                if not db.changes():
-                    _correct_time(db, mark, thread, row.received_no, at_ms)
-                db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no, type_))
+                db.execute(_ADD_MESSAGE, (group_key, thread, row.received_no, author, type_, at_ms))
+                if not db.changes():  # the message was folded before
+                    _correct_time(db, group_key, thread, row.received_no, at_ms)
+                db.execute(_ADD_THREAD, (group_key, thread, at_ms, row.received_no, type_))
             if name is not None:
-                db.execute(_SET_NAME, (mark, author, row.sequence, at_ms, name))
+                db.execute(_SET_NAME, (group_key, author, row.sequence, at_ms, name))
             for feed in parse_added(row.content, row.group):
-                db.execute(_ADD_MEMBER, (mark, feed, row.author, at_ms, row.received_no))
+                db.execute(_ADD_MEMBER, (group_key, feed, row.author, at_ms, row.received_no))

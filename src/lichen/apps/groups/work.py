@@ -1,4 +1,12 @@
-"""The app's background work and its part of Home, which load nothing without an invitation."""
+"""The groups app's background work, and its section on Home.
+
+When the owner accepts an invitation to a circle whose messages have not arrived, ``consents.py``
+saves that *consent* in a note, a small value on this computer. The work here asks to join the
+circle once it has arrived.
+
+Every peer imports this module at its start. So it imports the code that does the work only on first
+use, and first checks whether there is a consent or an invitation at all.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
@@ -11,11 +19,14 @@ if TYPE_CHECKING:
     from lichen.sdk.web import Shown, Visit
 
 JOINING = "joining"
-"""The note that lists the consents of ``consents.py``, and its lock."""
+"""The name of the note that lists the consents, and of its lock. The note is None without any."""
 PAUSE_S = 0.5
-"""The shortest pause between two attempts."""
+"""The shortest pause between two attempts to join, however many messages arrive."""
 RETRY_S = 5.0
-"""The longest: indexing can end, and publishing be allowed, without a new message."""
+"""The longest wait for a new message while there is a consent.
+
+Joining can become possible without one, when indexing ends or publishing is allowed again.
+"""
 
 _resume = later("lichen.apps.groups.consents:resume")
 _duties = later("lichen.apps.groups.consents:duties")
@@ -24,7 +35,7 @@ _show_invitations = later("lichen.apps.groups.pages.invitations:show_part")
 
 @asynccontextmanager
 async def work(peer: Peer) -> AsyncIterator[None]:
-    """Join the circles of accepted invitations as they arrive."""
+    """Join the circles of accepted invitations as they arrive, while the peer is serving."""
     async with asyncio.TaskGroup() as tasks:
         task = tasks.create_task(_keep_joining(peer))
         yield
@@ -33,6 +44,7 @@ async def work(peer: Peer) -> AsyncIterator[None]:
 
 async def _keep_joining(peer: Peer) -> None:
     while True:
+        # The event is taken first, so that a message that arrives during the attempt is noticed.
         grown = peer.growth()
         await asyncio.sleep(PAUSE_S)
         try:
@@ -40,12 +52,18 @@ async def _keep_joining(peer: Peer) -> None:
         except StoreError as error:
             log.warning("groups", reason=str(error))
         with suppress(TimeoutError):
+            # Without a consent, only a new message ends the wait. Accepting an invitation publishes
+            # one.
             async with asyncio.timeout(RETRY_S if peer.note(JOINING) else None):
                 await grown.wait()
 
 
 async def on_sync(peer: Peer) -> int | None:
-    """Join what has arrived, and return the length of the own feed; None if nothing waits."""
+    """Ask to join the circles that have arrived. ``lichen sync`` calls this in place of ``work``.
+
+    Return the length of the own feed, or None if there is no consent. ``lichen sync`` repeats the
+    call until the result stays the same, that is, until nothing more is published.
+    """
     if not peer.note(JOINING):
         return None
     await _resume(peer)
@@ -53,12 +71,12 @@ async def on_sync(peer: Peer) -> int | None:
 
 
 async def duties(peer: Peer) -> Sequence[Duty]:
-    """Return what ``work`` would publish."""
+    """Return what ``work`` would publish. Home lists it while background work is paused."""
     return await _duties(peer) if peer.note(JOINING) else []
 
 
 async def home_part(visit: "Visit") -> "Shown | None":
-    """Return the invitations of known people, if there are any."""
+    """Return the section with known people's invitations and awaited circles; None if empty."""
     peer = visit.peer
     await peer.groups.folded()
     received = await asyncio.to_thread(peer.groups.invitations, with_requests=False)

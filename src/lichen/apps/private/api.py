@@ -1,6 +1,10 @@
 """Requests and results of the methods for private conversations.
 
-Those that other apps send too are in ``appkit/private_requests.py``.
+A conversation is the set of people who can read a private message, outside any group.
+``service.py`` implements the methods. The requests that other apps send too are in
+``appkit/private_requests.py``. The docstrings of these classes go into the API reference.
+``IS_PRIVATE`` says that a method publishes nothing unencrypted, and a ``Hidden`` result shows no
+fields in its ``repr``, so that private text stays out of logs.
 """
 
 import msgspec
@@ -17,8 +21,9 @@ class ConversationSummary(Hidden, frozen=True):
     people: list[FeedId]
     """The other people in it; the owner alone for notes to oneself."""
     unread: int
+    """How many messages of others the owner has not read."""
     last: DecryptedPost | None
-    """Null if it cannot be decrypted or its author is blocked."""
+    """The last message; null if it cannot be decrypted or its author is blocked."""
     is_request: bool = msgspec.field(default=False, name="isRequest")
     """Only unknown people have written in it, so the web app lists it under Requests."""
 
@@ -38,6 +43,7 @@ class ReadConversation(StreamRequest[DecryptedPost]):
     METHOD = "private.messages"
     IS_PRIVATE = True
     people: list[FeedId]
+    """The people of the conversation, with or without the owner; the owner alone for notes."""
     limit: int = LIMIT_DEFAULT
     """From 1 to 200."""
 

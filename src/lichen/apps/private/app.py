@@ -1,4 +1,8 @@
-"""The app for private messages: its views, methods and pages."""
+"""Declares the app for private conversations, which also draws the list of all chats.
+
+The peer reads ``APP`` when it starts. ``later`` imports a module on first use, which keeps the
+start fast; ``App`` describes each hook.
+"""
 
 from lichen.apps.private.cutoff import record_first_use
 from lichen.apps.private.view import ConversationsView
@@ -8,6 +12,7 @@ from lichen.words import N_
 APP = App(
     name="private",
     package="lichen.apps.private",
+    # ``FactsView`` indexes the owner's private key-value data, which are notes to oneself.
     private_views=(ConversationsView(), FactsView()),
     private_path=later("lichen.apps.private.pages.paths:path_of_message"),
     methods=later("lichen.apps.private.service:METHODS"),

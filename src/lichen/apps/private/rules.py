@@ -1,7 +1,12 @@
 """Pure rules for conversations: their people, their ids, and the links of a reply.
 
-A conversation is a set of people: whoever can read one of its messages can read all of them. Other
-clients show a private message in the thread of its ``root``, so a reply continues a thread.
+A conversation is a set of people: whoever can read one of its messages can read all of them. The
+owner may have moved to a new identity, so ``own`` stands for all the owner's ids, newest first, and
+they count as one person.
+
+Lichen shows a conversation as one chat. Other clients show a private message in the thread of its
+``root``, the thread's first message, so a reply continues a thread. Its ``branch`` lists the
+messages that it comes after.
 """
 
 import hashlib
@@ -17,12 +22,16 @@ from lichen.feed.refs import is_cloaked_id, is_feed_id
 from lichen.words import SSB_BEGAN_S
 
 OTHERS_MAX = 6
-"""The most other recipients of a message: the oldest clients read no more than seven in all."""
+"""The most recipients besides the author. The oldest clients read no more than seven in all."""
 BRANCH_MAX = 20
 """The most messages that a reply lists in ``branch``."""
 NETWORK_BEGAN_MS = 1000 * SSB_BEGAN_S
-"""An earlier timestamp means that the author's clock was not set."""
+"""When Scuttlebutt began. An earlier timestamp means that the author's clock was not set."""
 _GROUP_URI = "ssb:identity/group/"
+"""The start of a group's id in the form of a URI.
+
+Its other form is a cloaked id, ``%….cloaked``.
+"""
 
 
 class Placed(msgspec.Struct, frozen=True):
@@ -30,6 +39,7 @@ class Placed(msgspec.Struct, frozen=True):
 
     key: MsgId
     root: MsgId | None = None
+    """None if the message starts a thread."""
     branch: tuple[MsgId, ...] = ()
 
     @property
@@ -44,14 +54,20 @@ def conversation_id(people: Iterable[FeedId]) -> bytes:
 
 
 def conversation_ids(others: Iterable[FeedId], *own: FeedId) -> tuple[bytes, ...]:
-    """Return the ids of a conversation.
+    """Return all ids under which the messages of one conversation may be stored.
 
-    ``own`` are the owner's ids, newest first. A message may name one of them, or two, or none, as
-    some programs omit the reader. None of this must start another conversation.
+    The view stores a message under the id of exactly the people whom it names. Of the owner's ids,
+    a message may name one, or two, or none, as some programs omit the reader from ``recps``. None
+    of this must start another conversation.
     """
-    named = frozenset(others).difference(own)
-    chosen = (ids for count in (1, 2, 0) for ids in combinations(reversed(own), count))
-    return tuple(conversation_id({*named, *ids}) for ids in chosen if named or ids)
+    other_people = frozenset(others).difference(own)
+    own_subsets = (subset for count in (1, 2, 0) for subset in combinations(reversed(own), count))
+    # Notes to oneself have no other people, and the empty set is no conversation.
+    return tuple(
+        conversation_id({*other_people, *subset})
+        for subset in own_subsets
+        if other_people or subset
+    )
 
 
 def others_of(people: Collection[FeedId], *own: FeedId) -> tuple[FeedId, ...]:
@@ -62,9 +78,9 @@ def others_of(people: Collection[FeedId], *own: FeedId) -> tuple[FeedId, ...]:
 def place_of_answer(
     messages: Sequence[Placed], answered: Placed
 ) -> tuple[MsgId, tuple[MsgId, ...]]:
-    """Return the root and branch of a reply.
+    """Return the root and branch of a reply to ``answered``, given the conversation's messages.
 
-    The branch lists the answered message, then all messages of the thread that have no reply yet.
+    The branch lists the answered message, then the messages of its thread that have no reply yet.
     """
     thread = [message for message in messages if message.thread == answered.thread]
     continued = {link for message in thread for link in (message.root, *message.branch)}
@@ -78,10 +94,13 @@ def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[
     ``recps`` names feeds either by id or as ``{link: id}``; anything else in it is ignored.
     """
     recps = named_readers(content)
+    recipients = recps if isinstance(recps, list) else []
     named = [
-        each.get("link") if isinstance(each, dict) else each
-        for each in (recps if isinstance(recps, list) else ())
+        recipient.get("link") if isinstance(recipient, dict) else recipient
+        for recipient in recipients
     ]
-    if any(is_cloaked_id(each) or str(each).startswith(_GROUP_URI) for each in named):
+    if any(
+        is_cloaked_id(recipient) or str(recipient).startswith(_GROUP_URI) for recipient in named
+    ):
         return None
-    return frozenset({author, *(FeedId(each) for each in named if is_feed_id(each))})
+    return frozenset({author, *(FeedId(recipient) for recipient in named if is_feed_id(recipient))})

@@ -1,4 +1,13 @@
-"""The methods for private conversations; ``api.py`` describes them."""
+"""The API methods for private conversations, and the preparing of a new message.
+
+``method_table`` finds each handler's method by the type of its request, and ``api.py`` describes
+the requests. The chat page uses ``prepare`` too.
+
+A conversation is the set of people who can read its messages. A message is a *request* if its
+author is unknown to the owner, and the owner has not written in that conversation. The web app
+lists requests apart; the methods include them, with a flag. ``queries.folded`` waits until the
+stored messages are indexed.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -30,7 +39,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 SUBJECT_CHARACTERS_MAX = 150
-"""The most that a reply repeats of a subject; a chat shows all of that."""
+"""The most characters of a subject that a reply repeats. A chat shows that many in full."""
 
 
 async def _conversations(
@@ -38,15 +47,15 @@ async def _conversations(
 ) -> list[api.ConversationSummary]:
     limit = check_limit(request.limit, LIMIT_MAX)
     await queries.folded(peer)
-    found = await asyncio.to_thread(queries.summaries, peer, with_requests=True)
+    summaries = await asyncio.to_thread(queries.summaries, peer, with_requests=True)
     return [
         api.ConversationSummary(
-            [*each.others],
-            each.unread,
-            _message(each.last, each.is_request) if each.last else None,
-            each.is_request,
+            [*summary.others],
+            summary.unread,
+            _post_result(summary.last, summary.is_request) if summary.last else None,
+            summary.is_request,
         )
-        for each in await asyncio.to_thread(queries.with_last, peer, found[:limit])
+        for summary in await asyncio.to_thread(queries.with_last, peer, summaries[:limit])
     ]
 
 
@@ -54,27 +63,36 @@ async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[
     people = _check_people(request.people)
     limit = check_limit(request.limit, LIMIT_MAX)
     await queries.folded(peer)
-    found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
+    conversation = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
 
     def read() -> list[DecryptedPost]:
-        posts = [_message(m, is_request_among(peer, m.feed, people)) for m in found.messages]
+        posts = [
+            _post_result(message, is_request_among(peer, message.feed, people))
+            for message in conversation.messages
+        ]
         return with_details(peer, posts)
 
-    for each in await asyncio.to_thread(read):
-        yield each
+    for post in await asyncio.to_thread(read):
+        yield post
 
 
 async def _write(peer: Peer, request: WritePrivately) -> PublishedPrivately:
     _check_people(request.people)
     prepared = await prepare(peer, request)
+    # The result warns of recipients whose key a circle has replaced. That is only a steward's word,
+    # so nothing is refused.
     replaced = await asyncio.to_thread(unreached_new_keys, peer, prepared.people)
     return replace(await prepared.answer(peer, request), replaced=replaced or None)
 
 
 async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
-    """Build the next message of a conversation, and check its size. Raises ApiError."""
+    """Build the next message of a conversation, and check its size. Raises ApiError.
+
+    Nothing is published. ``request.root`` is the message to reply to; without it, the latest thread
+    is continued.
+    """
     others = sorted({*request.people})
-    answers = None if request.root is None else check_message_id(request.root)
+    answered_id = None if request.root is None else check_message_id(request.root)
     if len({*others} - {peer.id}) > OTHERS_MAX:
         raise ApiError(
             "usage",
@@ -82,26 +100,38 @@ async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
             N_("For more people, create a group."),
         )
     await folded(peer)
-    place = await asyncio.to_thread(place_in, peer, others, answers)
-    prepared = await compose(peer, request, others, place)
+    root_and_branch = await asyncio.to_thread(place_in, peer, others, answered_id)
+    prepared = await compose(peer, request, others, root_and_branch)
     recps: list[JsonValue] = [*prepared.recps(peer.id)]
-    listed = prepared.content | await asyncio.to_thread(_for_oasis, peer, request, recps)
-    if prepared.people and fits(peer, {**listed, "recps": recps}):
-        return replace(prepared, content=listed)
+    with_oasis_fields = prepared.content | await asyncio.to_thread(
+        _fields_for_oasis, peer, request, recps
+    )
+    # The fields for Oasis are optional. Notes to oneself do without them, and so does a message
+    # that they would make too long.
+    if prepared.people and fits(peer, {**with_oasis_fields, "recps": recps}):
+        return replace(prepared, content=with_oasis_fields)
     check_size(peer, {**prepared.content, "recps": recps})
     return prepared
 
 
-def _for_oasis(peer: Peer, request: WritePrivately, recps: list[JsonValue]) -> dict[str, JsonValue]:
-    """Return the members by which Oasis lists a message, and finds the thread of a reply."""
-    members: dict[str, JsonValue] = {"private": True, "to": recps}
+def _fields_for_oasis(
+    peer: Peer, request: WritePrivately, recps: list[JsonValue]
+) -> dict[str, JsonValue]:
+    """Return the fields that Oasis, another Scuttlebutt program, needs in a private post.
+
+    It lists a message by ``private`` and ``to``, and finds the thread of a reply by its
+    ``subject``.
+    """
+    fields: dict[str, JsonValue] = {"private": True, "to": recps}
     if key := request.quote or request.root:
         answered = queries.read_message(peer, check_message_id(key), frozenset(request.people))
         if answered and answered.said.subject and not answered.said.warning:
             subject = clean_line(answered.said.subject, SUBJECT_CHARACTERS_MAX)
-            if ".sha256" not in subject:  # a file that an own message names is shared
-                members["subject"] = subject if subject[:3].upper() == "RE:" else f"RE: {subject}"
-    return members
+            # A file counts as shared once an own message names it, so somebody else's subject is
+            # not repeated if it may have the id of one.
+            if ".sha256" not in subject:
+                fields["subject"] = subject if subject[:3].upper() == "RE:" else f"RE: {subject}"
+    return fields
 
 
 async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
@@ -110,11 +140,12 @@ async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
         await asyncio.to_thread(queries.mark_all_read, peer, peer.log.last_no, with_requests=True)
     else:
         people = _check_people(request.people)
-        found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=1)
-        queries.mark_read(peer, found)
+        # One message is enough: ``newest_no`` is that of the whole conversation.
+        conversation = await asyncio.to_thread(queries.read_conversation, peer, people, limit=1)
+        queries.mark_read(peer, conversation)
 
 
-def _message(post: queries.Message, is_request: bool) -> DecryptedPost:
+def _post_result(post: queries.Message, is_request: bool) -> DecryptedPost:
     return replace(post.as_result(post.claimed_ms), is_request=is_request)
 
 

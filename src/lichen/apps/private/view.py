@@ -1,12 +1,24 @@
-"""The view of conversations: their people and their messages.
+"""The view of conversations: tables of their people and their messages.
 
-A message's text is not copied, but decrypted again for display. The fold is independent of order: a
-conversation only gains messages, and its ``last_no`` only grows. A message that a group key
-decrypted belongs to no conversation, whatever its ``recps`` say.
+A *view* is a set of tables that is built by *folding* decrypted messages, and ``queries.py`` reads
+this one. A conversation is the set of people who can read a message. A message that a group's key
+decrypted belongs to no conversation, whatever its ``recps`` say. No text is copied; it is decrypted
+again for display.
 
-Messages of all types that may start a thread are stored, and queries choose among them. So
-``private_conversations`` has a row for each author and type in a conversation. Through the authors,
-the owner's chats are found without reading any request.
+Messages may be folded in any order, and more than once: a conversation only gains messages, and its
+``last_no`` only grows. If this computer's clock was ahead, messages are folded again with corrected
+times of receipt, so ``at_ms`` is updated.
+
+Posts are stored, and so are messages of all types that may start a thread. Queries choose the types
+to show, so installing an app needs no new fold. ``private_conversations`` has a row for each author
+and type in a conversation. Through the authors, the chats with known people are found without
+reading the messages of strangers, which may be many. ``private_said`` has a row for each message.
+
+    conversation  the ``conversation_id`` of ``people``, which is a JSON list of their ids
+    feed          the author's ``feed_mark``: the start of their key, as an integer
+    received_no   the message's position in this peer's log; ``last_no`` is the highest of a row
+    claimed_ms    the author's timestamp
+    at_ms         the same, or the time of receipt if the claim is implausible
 """
 
 from collections.abc import Sequence
@@ -39,7 +51,10 @@ class ConversationsView:
     title = N_("Private messages")
     version = 6
     visibilities = frozenset(Visibility)
-    """It ignores the messages of groups, so silencing one need not rebuild it."""
+    """The view takes messages whether or not a group has silenced their author.
+
+    It ignores the messages of groups anyway, so a change of their visibility need not rebuild it.
+    """
     schema = """
     CREATE TABLE private_conversations(
         conversation BLOB NOT NULL, people TEXT NOT NULL, last_no INTEGER NOT NULL,
@@ -56,11 +71,13 @@ class ConversationsView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages to their conversations."""
+        # The highest ``received_no`` for each set of people, type and author in this batch.
         newest: dict[tuple[frozenset[FeedId], str, int], int] = {}
         messages = []
         id_of = cache(conversation_id)
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
+            # None for a group's message, and for reactions, edits and the like.
             type_ = listed_type(content) if row.group is None else None
             if type_ is not None and (people := parse_people(content, row.author)):
                 author = feed_mark(row.author)

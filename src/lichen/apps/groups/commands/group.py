@@ -1,4 +1,13 @@
-"""The ``group`` command and its subcommands."""
+"""The ``group`` command and its subcommands, for private groups.
+
+Each subcommand sends the requests of ``api.py`` to the peer, and prints the result:
+``session.out.value`` prints a text, or with ``--json`` the value itself, and ``session.out.info``
+adds remarks for people. The docstrings of commands are their translated help texts.
+
+A group's members share one key, which an invitation contains and which cannot be taken back. A
+private *circle*, whose members decide together, lives in a group. ``Names`` looks up what to call
+people; given a group's id, it uses the names that they have there.
+"""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -38,7 +47,8 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 LIMIT_DEFAULT = 10
-CHANGES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+CHANGE_EXITS = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+"""The exit codes that the help lists for the commands that change something."""
 
 text_option = click.option(
     "--text", metavar="TEXT", default="", help=_("A few words for those whom you invite.")
@@ -51,7 +61,7 @@ text_option = click.option(
         "lichen group create Family",
         'lichen group create Family --invite anna --invite bert --text "Welcome"',
     ),
-    exits=CHANGES,
+    exits=CHANGE_EXITS,
 )
 @click.argument("name", metavar="NAME")
 @click.option(
@@ -70,13 +80,15 @@ async def create_command(session: Session, name: str, people: tuple[str, ...], t
     With --json it is given as groups.list does.
     """
     async with session.client() as client:
-        group = await api.CreateGroup(name, await _feeds(client, people), text).call(client)
+        group = await api.CreateGroup(name, await _resolve_people(client, people), text).call(
+            client
+        )
         session.out.value(group, group.id)
         await _print_members(session, client, group)
     session.out.info(_("Next: lichen group write GROUP TEXT"))
 
 
-@command("invite", examples=("lichen group invite family anna bert",), exits=CHANGES)
+@command("invite", examples=("lichen group invite family anna bert",), exits=CHANGE_EXITS)
 @click.argument("group", metavar="GROUP")
 @click.argument("people", metavar="NAME...", nargs=-1, required=True)
 @text_option
@@ -88,15 +100,17 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
     --json there is a line for each member, as groups.members gives it.
     """
     async with session.client() as client:
-        found = await choose_group(session.out, client, group)
-        names = Names(client, found.id)
-        members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
-        await names.learn(feed for each in members for feed in (each.id, each.host) if feed)
-        for each in members:
-            session.out.value(each, _member_label(each, names))
+        summary = await choose_group(session.out, client, group)
+        names = Names(client, summary.id)
+        members = await api.InviteToGroup(
+            summary.id, await _resolve_people(client, people), text
+        ).call(client)
+        await names.learn(feed for member in members for feed in (member.id, member.host) if feed)
+        for member in members:
+            session.out.value(member, _member_label(member, names))
 
 
-@command("accept", examples=("lichen group accept family",), exits=CHANGES)
+@command("accept", examples=("lichen group accept family",), exits=CHANGE_EXITS)
 @click.argument("group", metavar="GROUP")
 async def accept_command(session: Session, group: str) -> None:
     """Accept an invitation to a private group.
@@ -106,13 +120,13 @@ async def accept_command(session: Session, group: str) -> None:
     as groups.list does.
     """
     async with session.client() as client:
-        ref = await _find_invited(client, group)
-        found = await api.AcceptInvitation(ref).call(client)
-        session.out.value(found, ref)
-        await _print_members(session, client, found)
+        group_id = await _find_invited_group_id(client, group)
+        summary = await api.AcceptInvitation(group_id).call(client)
+        session.out.value(summary, group_id)
+        await _print_members(session, client, summary)
 
 
-@command("decline", examples=("lichen group decline family",), exits=CHANGES)
+@command("decline", examples=("lichen group decline family",), exits=CHANGE_EXITS)
 @click.argument("group", metavar="GROUP")
 async def decline_command(session: Session, group: str) -> None:
     """Decline an invitation to a private group.
@@ -121,12 +135,12 @@ async def decline_command(session: Session, group: str) -> None:
     it: lichen group list. With --json the invitation is given as groups.invitations does.
     """
     async with session.client() as client:
-        ref = await _find_invited(client, group)
-        session.out.value(await api.DeclineInvitation(ref).call(client), ref)
-    session.out.info(_("To join later: lichen group accept {id}").format(id=cli.short_id(ref)))
+        group_id = await _find_invited_group_id(client, group)
+        session.out.value(await api.DeclineInvitation(group_id).call(client), group_id)
+    session.out.info(_("To join later: lichen group accept {id}").format(id=cli.short_id(group_id)))
 
 
-@command("leave", examples=("lichen group leave family --for-good",), exits=CHANGES)
+@command("leave", examples=("lichen group leave family --for-good",), exits=CHANGE_EXITS)
 @click.argument("group", metavar="GROUP")
 @click.option(
     "--for-good", "is_sure", is_flag=True, help=_("Confirm that nobody can invite you again.")
@@ -139,24 +153,28 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     --json the group is given as groups.list does.
     """
     async with session.client() as client:
-        ref = (await resolve_group(client, group)).id
-        unsettled = await api.ListUnsettled(ref).call(client)
-        # The peer's refusal names the first one.
-        for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            session.out.info(cli.safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+        group_id = (await resolve_group(client, group)).id
+        unsettled = await api.ListUnsettled(group_id).call(client)
+        # With --for-good but without --anyway, the peer refuses below and names the first matter.
+        to_print = unsettled[1:] if is_sure and not anyway else unsettled
+        for matter in to_print:
+            session.out.info(
+                cli.safe_line(WORDS.translate(parse_phrase(matter.phrase) or matter.text))
+            )
         with suppress(ApiError):  # a peer of an earlier release lacks the method
-            if await api.IsGroupHost(ref).call(client):
+            if await api.IsGroupHost(group_id).call(client):
                 session.out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=True))))
+        # This comes after the warnings, so that the user sees them before confirming.
         if not is_sure:
             raise cli.usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
                 _("If you are sure, add: --for-good"),
             )
-        session.out.value(await api.LeaveGroup(ref, anyway).call(client), ref)
+        session.out.value(await api.LeaveGroup(group_id, anyway).call(client), group_id)
     session.out.info(_("You have left this group."))
 
 
-@command("write-anyway", examples=("lichen group write-anyway family",), exits=CHANGES)
+@command("write-anyway", examples=("lichen group write-anyway family",), exits=CHANGE_EXITS)
 @click.argument("group", metavar="GROUP")
 async def write_anyway_command(session: Session, group: str) -> None:
     """Allow writing although members have a newer key.
@@ -165,23 +183,25 @@ async def write_anyway_command(session: Session, group: str) -> None:
     removed for good may read what you write. With --json, the ids of those members are given.
     """
     async with session.client() as client:
+        # The members who write with a key that this peer does not know; empty if there are none.
         ahead = await api.WriteAnyway((await resolve_group(client, group)).id).call(client)
     done = _("You can write with the old key.")
     session.out.value([*ahead], done if ahead else _("Nothing to change; nothing was published."))
 
 
-async def _find_invited(client: "Client", text: str) -> str:
+async def _find_invited_group_id(client: "Client", text: str) -> str:
     """Return the id of the group whose invitation has this name or id prefix. Raises ApiError."""
     invitations = await api.ListInvitations(declined=True).call(client)
-    named = [(each, each.text.partition("\n")[0]) for each in invitations]
+    # The first line of an invitation's text is the name of its group or circle.
+    named = [(invitation, invitation.text.partition("\n")[0]) for invitation in invitations]
     hint = _("Open invitations: lichen group list")
     with suppress(ApiError):  # prefer an open invitation to a declined one of the same name
-        still_open = [(each, name) for each, name in named if not each.declined]
+        still_open = [(invitation, name) for invitation, name in named if not invitation.declined]
         return match_group(still_open, text, hint).id
     return match_group(named, text, hint).id
 
 
-async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
+async def _resolve_people(client: "Client", people: Iterable[str]) -> list[FeedId]:
     return [FeedId(await cli.resolve_id(client, who, cli.PERSON)) for who in people]
 
 
@@ -208,29 +228,35 @@ async def list_command(session: Session, declined: bool) -> None:
     """
     async with session.client() as client:
         invitations = await api.ListInvitations(declined).call(client)
-        groups, names = await ListGroups().call(client), Names(client)
-        await names.learn(each.invited_by for each in invitations)
-        for each in invitations:
-            session.out.value(each, _invitation(each, names))
+        groups = await ListGroups().call(client)
+        names = Names(client)
+        await names.learn(invitation.invited_by for invitation in invitations)
+        for invitation in invitations:
+            session.out.value(invitation, _format_invitation(invitation, names))
         for group in groups:
+            # A group without a name is labelled with its first members.
             await names.within(group.id).learn(group.members[:3])
-            session.out.value(group, _summary(group, names.within(group.id)))
+            session.out.value(group, _format_summary(group, names.within(group.id)))
         if not groups and not invitations:
             session.out.info(_("You are in no group yet."))
             session.out.info(_("Next: lichen group create NAME"))
         await cli.warn_if_incomplete(session.out, client)
 
 
-def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
-    """Format an invitation: its sender, the start of its text, and how to accept it."""
-    ref = cli.short_id(invitation.id)
+def _format_invitation(invitation: api.GroupInvitation, names: Names) -> str:
+    """Format an invitation: its sender, the start of its text, and how to accept it.
+
+    It is marked as a "request" if the owner does not know its sender.
+    """
+    short_id = cli.short_id(invitation.id)
     name = names.name(invitation.invited_by)
-    head = _("{name} invites you to the group {id}").format(name=name, id=ref)
-    lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
+    head = _("{name} invites you to the group {id}").format(name=name, id=short_id)
+    lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=short_id)]
     if invitation.circle_name is not None:
         circle = cli.safe_line(invitation.circle_name)
         head = _("{name} invites you to the circle {circle}").format(name=name, circle=circle)
-        lines = [_("Next: lichen circle accept {id}").format(id=ref)]
+        # ``group accept`` would join only the group, and not ask to join its circle.
+        lines = [_("Next: lichen circle accept {id}").format(id=short_id)]
     if invitation.declined:
         head += "  " + _("declined")
     elif invitation.is_request:
@@ -238,7 +264,7 @@ def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     return "\n".join([head, *(cli.indented(line) for line in lines if line), ""])
 
 
-def _summary(group: GroupSummary, names: Names) -> str:
+def _format_summary(group: GroupSummary, names: Names) -> str:
     """Format a group: time, name and unread count, then the start of its last message."""
     head = group_label(group, names)
     last = group.last
@@ -278,15 +304,16 @@ async def show_command(
     Code 4: there is no such group, or nothing is written there.
     """
     async with session.client() as client:
-        found = await resolve_group(client, group, takes_prefix=True)
-        names = Names(client, found.id)
+        summary = await resolve_group(client, group, takes_prefix=True)
+        names = Names(client, summary.id)
         if thread is None:
-            await _show_members(session, client, found, names)
-            request = api.ListThreads(found.id, limit)
+            await _show_members(session, client, summary, names)
+            request = api.ListThreads(summary.id, limit)
             is_empty = await _show_threads(session, client, request, names, since)
         else:
-            root, is_empty = MsgId(await cli.resolve_id(client, thread, cli.MESSAGE)), True
-            async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
+            root = MsgId(await cli.resolve_id(client, thread, cli.MESSAGE))
+            is_empty = True  # messages that --since leaves out count too
+            async for message in api.ReadGroupThread(summary.id, root, limit).stream(client):
                 is_empty = False
                 if since.includes(message.timestamp):
                     session.out.value(message, await render_post(message, names, session.out))
@@ -300,12 +327,14 @@ async def _show_members(
     session: Session, client: "Client", group: GroupSummary, names: Names
 ) -> None:
     members = await api.ListMembers(group.id).call(client)
-    await names.learn(feed for e in members for feed in (e.id, e.invited_by, e.host) if feed)
+    await names.learn(
+        feed for member in members for feed in (member.id, member.invited_by, member.host) if feed
+    )
     session.out.info(group_label(group, names))
-    for each in members:
-        line = _member_label(each, names)
-        if each.invited_by:
-            line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
+    for member in members:
+        line = _member_label(member, names)
+        if member.invited_by:
+            line += "  " + _("invited by {name}").format(name=names.name(member.invited_by))
         session.out.info(cli.indented(line))
     warn_if_exposed(session.out, group)
     session.out.info("")
@@ -330,14 +359,17 @@ async def _show_threads(
     async for thread in request.stream(client):
         is_empty = False
         messages = thread.messages
-        if since.ms is not None and not any(since.includes(each.timestamp) for each in messages):
+        if since.ms is not None and not any(
+            since.includes(message.timestamp) for message in messages
+        ):
             continue
         left_out = thread.count - len(messages)
-        parts = [await render_post(each, names, session.out) for each in messages]
+        parts = [await render_post(message, names, session.out) for message in messages]
         if left_out > 0:
-            words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
-            ref = cli.short_id(thread.root)
-            parts.insert(1, f"{words.format(n=WORDS.number(left_out))}  {ref}\n")
+            template = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
+            short_id = cli.short_id(thread.root)
+            # The missing replies belong between the first message and the newest ones.
+            parts.insert(1, f"{template.format(n=WORDS.number(left_out))}  {short_id}\n")
         first, *others = parts or [""]
         session.out.value(thread, "\n".join([first, *map(cli.indented, others)]))
     return is_empty
@@ -386,8 +418,9 @@ async def write_command(
     from lichen.appkit.commands.private_posts import write_to_group  # noqa: PLC0415 (only needed here)
 
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
-    words = [group, *(["--root", root] if root is not None else [])]
-    with typed.offer_retry(session, "group", "write", *words):
+    arguments = [group, *(["--root", root] if root is not None else [])]
+    # If publishing fails, this prints the command with which to try again.
+    with typed.offer_retry(session, "group", "write", *arguments):
         await write_to_group(session, group, typed, root=root)
 
 

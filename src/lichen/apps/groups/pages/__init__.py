@@ -1,9 +1,18 @@
-"""The routes and watches of private groups."""
+"""The routes and watches of private groups.
+
+A *watch* is a query that an open page repeats, to learn that it should change. In a path,
+``{group}`` is the id of the group's first message, and ``{thread}`` that of the thread's.
+
+``needing_circles`` makes a route wait while many of the circles' messages are still arriving or
+being indexed: the peer could otherwise show too little, or encrypt with an old key. ``everyday``
+opens a route to paired devices, such as the owner's phone.
+"""
 
 from lichen.appkit.catch_up import needing_circles
 from lichen.apps.groups.pages import circles, invitations, key, members, threads
 from lichen.sdk.web import Page, Watch, everyday
 
+# Saving a draft shows and signs nothing, so these routes need not wait.
 _DRAFTS = (
     Page("/groups/{group}/draft", threads.save_draft, "POST"),
     Page("/groups/{group}/thread/{thread}/draft", threads.save_draft, "POST"),

@@ -1,4 +1,10 @@
-"""The page that asks before the owner writes under a key that other members have given up."""
+"""The page that asks before the owner writes under a key that other members have given up.
+
+When the steward of a private circle removes somebody for good, the group gets a new key. Members
+who write with a key that this peer does not know are *ahead*: the steward's messages about it have
+not arrived here, and the removed person could read what the owner writes. Any member can forge such
+a change of key, so the owner is asked rather than refused. The group's chat links here.
+"""
 
 import asyncio
 
@@ -11,14 +17,14 @@ async def show(visit: Visit) -> Answer:
     group = await group_at(visit)
     path = path_of(group.info.root)
     ahead = await asyncio.to_thread(visit.peer.groups.keys.ahead, group.info.id)
-    if not ahead:
+    if not ahead:  # the key has arrived, or the owner has already chosen to write anyway
         return Moved(path)
     data = {"ahead": ahead, "group_path": path, "faces": await visit.peer.faces(ahead)}
     return Shown("groups/key.html", data)
 
 
 async def confirm(visit: Visit) -> Answer:
-    """Let the owner write under the old key."""
+    """Let the owner write under the old key. Another unknown key makes Lichen ask again."""
     group = await group_at(visit)
     await visit.peer.groups.keys.write_anyway(group.info.id)
     return Moved(path_of(group.info.root))

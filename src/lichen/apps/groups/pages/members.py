@@ -1,4 +1,12 @@
-"""The pages that create a group and change its membership: members, inviting and leaving."""
+"""The pages that create a private group and change its membership: members, inviting and leaving.
+
+Each function reads the form, and leaves the work to ``actions.py``. The field ``act`` names the
+button that was pressed. A form that fails is shown again with the error as ``fault``, and status
+400.
+
+A group that was made for a private *circle* is shown as that circle's chat. Its members manage it
+on the circle's pages, to which ``_redirect_to_circle`` leads them.
+"""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -22,10 +30,10 @@ from lichen.words import Phrase
 async def show(visit: Visit) -> Answer:
     """Show the members of a group, and who invited whom."""
     group = await group_at(visit)
-    return await _to_circle(visit, group, "minutes") or await _show(visit, group)
+    return await _redirect_to_circle(visit, group, "minutes") or await _show_members(visit, group)
 
 
-async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
+async def _show_members(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
     invited_by = await asyncio.to_thread(queries.inviters, visit.peer, group)
     people = {*group.info.members, *group.info.former, *invited_by.values()}
     data = {
@@ -44,12 +52,15 @@ async def rename(visit: Visit) -> Answer:
     try:
         await actions.rename(visit.peer, group, visit.form.get("name", ""))
     except ApiError as error:
-        return await _show(visit, group, error)
+        return await _show_members(visit, group, error)
     return Moved(f"{path_of(group.info.root)}/people")
 
 
 async def invite(visit: Visit) -> Answer:
-    """Show the form for inviting people, or invite those who are selected."""
+    """Show the form for inviting people, or invite those who are selected.
+
+    A form with another ``act``, such as a search for a name, is shown again with its selection.
+    """
     group = await group_at(visit)
     if visit.form.get("act") == "invite":
         people = chosen_in(visit.form)
@@ -59,13 +70,19 @@ async def invite(visit: Visit) -> Answer:
             return Moved(f"{path_of(group.info.root)}/people")
         except ApiError as error:
             return await _show_invite(visit, group, error)
-    return await _to_circle(visit, group, "invite") or await _show_invite(visit, group)
+    return await _redirect_to_circle(visit, group, "invite") or await _show_invite(visit, group)
 
 
 async def show_leave(visit: Visit, status: int = 200) -> Answer:
-    """Ask for confirmation before leaving a group, and list what is unsettled in it."""
+    """Ask for confirmation before leaving a group, and list what is unsettled in it.
+
+    Apps report what is unsettled, such as a debt. ``leave`` passes an error ``status`` to show the
+    page again.
+    """
     group = await group_at(visit)
-    if status == HTTPStatus.OK and (moved := await _to_circle(visit, group, "settings?leave")):
+    if status == HTTPStatus.OK and (
+        moved := await _redirect_to_circle(visit, group, "settings?leave")
+    ):
         return moved
     data = {
         "why_closed": visit.words.translate(actions.why_closed(group.info, None)),
@@ -78,10 +95,11 @@ async def show_leave(visit: Visit, status: int = 200) -> Answer:
 
 
 async def leave(visit: Visit) -> Answer:
-    """Leave a group permanently."""
+    """Leave a group permanently. If something is unsettled, the form has to send ``anyway``."""
     group = await group_at(visit)
     if not visit.form.get("anyway") and await visit.peer.groups.unsettled(group.info.id):
         return await show_leave(visit, 400)
+    # Forced, because the check has been made above.
     await actions.leave(visit.peer, group, is_forced=True)
     return Moved("/private")
 
@@ -103,8 +121,12 @@ async def create(visit: Visit) -> Answer:
     return Moved(path_of(group.info.root))
 
 
-async def _to_circle(visit: Visit, group: Group, page: str) -> Moved | None:
-    """Lead whoever is or was in the group's circle to its page. Forms and twins stay here."""
+async def _redirect_to_circle(visit: Visit, group: Group, page: str) -> Moved | None:
+    """Return a redirect to a page of the group's circle, or None to stay on the group's page.
+
+    Only somebody who founded the circle or has ever asked to join it is led there. Submitted forms,
+    requests for the page's JSON form (its twin), and groups that were left stay here.
+    """
     if visit.form or visit.is_twin or group.info.is_left:
         return None
     circle = await asyncio.to_thread(circle_of, visit.peer, group.info)
@@ -121,22 +143,33 @@ async def _show_picker(
     *,
     error: ApiError | None = None,
 ) -> Answer:
-    """Show a form for selecting people to invite to an existing or new group.
+    """Show a form for selecting people to invite to a group, or to a new one for None.
 
-    The template variable ``refused`` has the reason for each person who cannot be invited.
+    The template gets these variables besides ``data``:
+
+        wanted          the name that was searched for
+        chosen          who is selected already
+        offered         who matches the search, without members who are known to have joined
+        old_identities  the keys among them that were replaced, by a move or by a circle
+        refused         the reason for each person who cannot be invited
+        invited         the members; one who is offered may have declined, and can be invited again
+        field           the prefix of the checkboxes' names
     """
     peer = visit.peer
     await actions.folded(peer)
-    wanted = visit.form.get("find", "").strip()[:NAME_TYPED_MAX]
+    search_text = visit.form.get("find", "").strip()[:NAME_TYPED_MAX]
     chosen = chosen_in(visit.form)
-    active = await asyncio.to_thread(queries.active_members, peer, group) if group else ()
-    left_out = {*chosen, *active}
-    offered = await asyncio.to_thread(people_called, peer, peer.id, wanted, besides=left_out)
-    offered = await asyncio.to_thread(within_reach, visit, offered, wanted)
+    known_to_have_joined = (
+        await asyncio.to_thread(queries.active_members, peer, group) if group else ()
+    )
+    left_out = {*chosen, *known_to_have_joined}
+    offered = await asyncio.to_thread(people_called, peer, peer.id, search_text, besides=left_out)
+    # While the public network is switched off, strangers are offered only by their id.
+    offered = await asyncio.to_thread(within_reach, visit, offered, search_text)
     people = [*chosen, *offered]
-    reasons = await asyncio.to_thread(_reasons, peer, group, people) if group else {}
-    shown = {
-        "wanted": wanted,
+    reasons = await asyncio.to_thread(_refusals, peer, group, people) if group else {}
+    picker_data = {
+        "wanted": search_text,
         "chosen": chosen,
         "offered": offered,
         "old_identities": sorted(await asyncio.to_thread(old_identities, peer, people)),
@@ -148,7 +181,7 @@ async def _show_picker(
         "fault": error,
         "faces": await peer.faces(people, is_private=True),
     }
-    return Shown(template, {**shown, **data}, 400 if error else 200)
+    return Shown(template, {**picker_data, **data}, 400 if error else 200)
 
 
 async def _show_invite(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
@@ -156,6 +189,6 @@ async def _show_invite(visit: Visit, group: Group, error: ApiError | None = None
     return await _show_picker(visit, "groups/invite.html", data, group, error=error)
 
 
-def _reasons(peer: Peer, group: Group, people: Iterable[FeedId]) -> dict[FeedId, Phrase]:
+def _refusals(peer: Peer, group: Group, people: Iterable[FeedId]) -> dict[FeedId, Phrase]:
     reasons = {feed: peer.groups.why_not_invite(group.info.id, feed) for feed in people}
     return {feed: reason for feed, reason in reasons.items() if reason is not None}

@@ -1,7 +1,10 @@
 """The paths of group pages, links to them, and the lookup of what a path names.
 
-A group appears in a path as its root message. Names, members and texts are sent in form bodies
-only, so that no URL contains them.
+A group appears in a path as its *root*, the id of its first message. Names, members and texts are
+sent in form bodies only, so that no URL contains them. A *cursor* is a position in a group's chat:
+a message's time, and its ``received_no``, which is its position in this peer's log.
+
+``path_of_message`` and ``ties_with`` are the app's hooks ``private_path`` and ``ties``.
 """
 
 import asyncio
@@ -25,19 +28,24 @@ def path_of(root: MsgId, thread: MsgId | None = None) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the link to a message in its group's chat, or None if it belongs to no group."""
+    """Return where a link to a group's message leads, usually to the message in the chat.
+
+    Return None if the message belongs to no group that the owner has joined, or to a git repository
+    in one, which is no part of the chat.
+    """
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None or is_of_repository(opened.content):
         return None
-    if peer.circles.get(opened.stored.key) is not None:
+    if peer.circles.get(opened.stored.key) is not None:  # the message founded a circle
         return circle_path(opened.stored.key)
     post = PrivatePost.read(peer, opened)
-    if post is None:
+    if post is None:  # the chat has no line for this type of message
         is_offer = opened.content.get("type") == "market/offer"  # a card stands for it in the chat
         return (own_page_of(peer, opened) if is_offer else "") or path_of(info.root)
     is_recent = post in read_talk(peer, Group(info, ""), PAGE_SIZE).messages
-    after = cursor_text((int(post.shown_ms), post.stored.received_no + 1))
-    page = "" if is_recent else f"?before={after}"
+    # A page ends just before its cursor, so this one makes the message the last of its page.
+    cursor = cursor_text((int(post.shown_ms), post.stored.received_no + 1))
+    page = "" if is_recent else f"?before={cursor}"
     return f"{path_of(info.root)}{page}#m-{segment_of(post.key)}"
 
 
@@ -47,9 +55,9 @@ def cursor_text(cursor: Cursor | None) -> str:
 
 
 def parse_cursor(text: str) -> Cursor | None:
-    """Return the cursor in a query parameter, or None for the first page."""
-    at_ms, _, number = text.partition("-")
-    fields = {"ms": at_ms, "no": number}
+    """Return the cursor in a query parameter; None, the first page, if it is empty or malformed."""
+    ms_text, _, no_text = text.partition("-")
+    fields = {"ms": ms_text, "no": no_text}
     ms = number_in(fields, "ms")
     no = number_in(fields, "no")
     return None if ms is None or no is None else (ms, no)
@@ -70,17 +78,18 @@ async def group_at(visit: Visit) -> Group:
 
 
 async def invitation_at(visit: Visit) -> Invitation | None:
-    """Return the unaccepted invitation to the group in the path, if there is one."""
+    """Return the open or declined invitation to the group in the path, if there is one."""
     root = message_at(visit, "group")
     await folded(visit.peer)
-    found = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)
-    return next((each for each in found if each.root == root), None)
+    invitations = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)
+    return next((invitation for invitation in invitations if invitation.root == root), None)
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return the groups that a feed is in or has created, even if the owner has left them.
 
-    For the owner, these are the groups that were not left.
+    These would lack messages if the feed were removed from this computer. For the owner's own feed,
+    return the groups that were not left, which are listed before a move to a new identity.
     """
     shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
     if feed == peer.id:
@@ -89,13 +98,14 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
 
 
 def _tie(peer: Peer, group: Group) -> Tie:
+    """Describe a group as a ``Tie``. A group that was made for a circle is that circle's chat."""
     circle = circle_of(peer, group.info)
     return Tie(
-        "group",
-        N_("Chat") if circle else N_("Group"),
-        name_of(circle) if circle else group.name,
-        path_of(group.info.root),
-        group.first_members,
-        is_exempt=not group.info.is_left,
+        kind="group",
+        label=N_("Chat") if circle else N_("Group"),
+        name=name_of(circle) if circle else group.name,
+        path=path_of(group.info.root),
+        people=group.first_members,
+        is_exempt=not group.info.is_left,  # from the limit on how much of one feed is stored
         group=group.info.id,
     )

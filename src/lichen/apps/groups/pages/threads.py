@@ -1,7 +1,21 @@
-"""The pages for reading and writing: all groups, the chat of a group, and one thread of it.
+"""The pages for reading and writing in private groups: all groups, a group's chat, and one thread.
+
+``appkit.chat.Chat`` renders a chat and carries out its forms. This module tells it which messages
+to show (a ``Window``), and how to prepare a new one. A group that was made for a private circle is
+shown as that circle's chat.
 
 Other programs show a group as threads. So a message in the chat replies to the thread that it
 quotes, or continues the latest one, unless that is old or long.
+
+A ``_no`` is a ``received_no``, a position in this peer's log, and a *read mark* is the one up to
+which the owner has read. The query of a chat may have:
+
+    before  the cursor of an earlier page; in a thread, a ``received_no``
+    part    the script of an open page asks, and needs only the lines
+    read    the read mark that the open page began with
+
+A page's *twin* is its JSON form, for scripts. Its keys are released, so some are supplied although
+no template uses them. A *watch* is a query that an open page repeats.
 """
 
 import asyncio
@@ -54,30 +68,33 @@ async def show_all(visit: Visit) -> Answer:
     """Show the invitations and all groups, unread ones first."""
     peer = visit.peer
     await actions.folded(peer)
-    found = await asyncio.to_thread(queries.summaries, peer)
+    summaries = await asyncio.to_thread(queries.summaries, peer)
     received = await asyncio.to_thread(peer.groups.invitations, with_declined=True)
-    invitations = [each for each in received if each.is_declined or not each.is_request]
-    unknown = {each.invited_by for each in invitations if each.is_request}
-    items = await asyncio.to_thread(chats.rows_of, visit, found)
-    people = people_in(items) | {each.invited_by for each in invitations}
+    # The open invitations of strangers are listed under Requests instead.
+    invitations = [
+        invitation for invitation in received if invitation.is_declined or not invitation.is_request
+    ]
+    strangers = {invitation.invited_by for invitation in invitations if invitation.is_request}
+    items = await asyncio.to_thread(chats.rows_of, visit, summaries)
+    people = people_in(items) | {invitation.invited_by for invitation in invitations}
     return Shown(
         "groups/all.html",
         {
-            "groups": found,
-            "invitations": [each for each in invitations if not each.is_declined],
-            "declined": [each for each in invitations if each.is_declined],
+            "groups": summaries,
+            "invitations": [invitation for invitation in invitations if not invitation.is_declined],
+            "declined": [invitation for invitation in invitations if invitation.is_declined],
             "rows": await asyncio.to_thread(rows_of, peer, invitations),
             "chats": items,
             "muted": await asyncio.to_thread(muted_among, visit, items),
-            "faces": await peer.faces(people, unpictured=unknown, is_private=True),
+            "faces": await peer.faces(people, unpictured=strangers, is_private=True),
         },
     )
 
 
 async def show_group(visit: Visit) -> Answer:
-    """Show the chat of a group."""
+    """Show the chat of a group, or lead to its invitation if the owner has not accepted that."""
     invitation = None if "part" in visit.query else await invitation_at(visit)
-    # The group of an earlier identity can be read without accepting.
+    # If an earlier identity of the owner has the key, the group can be read without accepting.
     if invitation is not None and not invitation.is_exposed:
         return Moved(f"{path_of(invitation.root)}/invitation")
     group, chat = await _chat_at(visit)
@@ -88,49 +105,63 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
     visit = chat.visit
     peer = chat.visit.peer
     before = parse_cursor(visit.query.get("before", ""))
-    released = (
-        {} if "part" in visit.query else await asyncio.to_thread(_released, peer, group, before)
-    )
+    twin_fields: dict[str, object] = {}
+    if "part" not in visit.query:
+        twin_fields = await asyncio.to_thread(_twin_fields, peer, group, before)
 
     def read(size: int) -> Window:
         read_no = queries.read_to(peer, group)
+        # An earlier page marks nothing as read.
         seen_no = 0 if before else queries.last_received(peer, group)
-        # An open page passes the mark that it began with, so that late messages stay on it.
+        # Unread messages that belong on an earlier page are added to the newest one. An open page
+        # passes the mark that it began with, so that they stay on it once they are read.
         late_after = 0 if before else query_number(visit, "read") or read_no
-        found = queries.read_talk(peer, group, size, before, late_after)
-        earlier = cursor_text(found.earlier_before) or None
-        joins = _joins(peer, chat.circle, found.earlier_before or (0, 0), before or queries.FIRST)
+        talk = queries.read_talk(peer, group, size, before=before, late_after=late_after)
+        earlier = cursor_text(talk.earlier_before) or None
+        since = talk.earlier_before or (0, 0)
+        joins = _joins_and_leaves(peer, chat.circle, since, before or queries.FIRST)
         history = queries.history_of(peer, group)
-        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier, joins, history)
+        return Window(
+            posts=talk.messages,
+            read_to_no=read_no,
+            newest_no=seen_no,
+            hidden_count=talk.hidden_count,
+            earlier=earlier,
+            joins=joins,
+            history=history,
+        )
 
-    shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
-    circles = [] if shown.is_part else await asyncio.to_thread(circles_in, peer, group.info.id)
+    page = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
+    circles = [] if page.is_part else await asyncio.to_thread(circles_in, peer, group.info.id)
     data = {
-        **shown.data,
+        **page.data,
         **await asyncio.to_thread(_group_data, visit, group),
         "circles": circles,
         "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
-        **released,
+        **twin_fields,
     }
+    # Until the owner first writes in a circle's chat, a note says that new and former members can
+    # read it.
     is_before_first_post = chat.circle is not None and not await asyncio.to_thread(
         queries.has_posted, peer, group
     )
     notes = {"is_before_first_post": is_before_first_post}
-    return replace(shown, template="groups/group.html", data=data, template_only=notes)
+    return replace(page, template="groups/group.html", data=data, template_only=notes)
 
 
-def _joins(
+def _joins_and_leaves(
     peer: Peer, circle: Circle | None, since: queries.Cursor, until: queries.Cursor
 ) -> list[Join]:
+    """Return who joined or left a circle, or one that it continues, between two cursors."""
     if circle is None:
         return []
     circles = [*reversed(peer.circles.community(circle).before(circle)), circle]
     return [*joins_in(circles, since[0], until[0]), *leaves_in(circles, since[0], until[0])]
 
 
-def _released(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:
-    """Return the fields that only the JSON twin has. An open chat does without them."""
+def _twin_fields(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:
+    """Return the fields that only the JSON twin uses. An open chat's updates do without them."""
     return {
         "newest_no": queries.last_received(peer, group),
         "unread": queries.count_unread(peer, [group])[group.mark],
@@ -147,26 +178,33 @@ async def show_thread(visit: Visit) -> Answer:
 async def _show_thread(chat: Chat, group: Group, form: Form) -> Answer:
     visit = chat.visit
     peer = chat.visit.peer
-    found = Thread(message_at(visit, "thread"), None, (), 0)
+    # ``read`` replaces this empty thread, and the code below uses what it read last.
+    thread = Thread(message_at(visit, "thread"), None, (), 0)
     before = query_number(visit, "before")
 
     def read(size: int) -> Window:
-        nonlocal found
+        nonlocal thread
         limit = max(size, queries.MESSAGES_MAX)
-        found = queries.read_thread(peer, group, found.key, before=before, limit=limit)
-        if not found.count:
+        thread = queries.read_thread(peer, group, thread.key, before=before, limit=limit)
+        if not thread.count:
             text = visit.words.gettext("This thread is not in this chat, or has not arrived yet.")
             raise ApiError("not-found", text)
-        numbers = found.read_to_no, found.newest_no, found.hidden_count
-        history = queries.history_of(peer, group)
-        return Window(found.messages, *numbers, found.earlier_before, history=history)
+        return Window(
+            posts=thread.messages,
+            read_to_no=thread.read_to_no,
+            newest_no=thread.newest_no,
+            hidden_count=thread.hidden_count,
+            earlier=thread.earlier_before,
+            history=queries.history_of(peer, group),
+        )
 
-    shown = await chat.show(form, read, lambda _no: queries.mark_thread_read(peer, group, found))
-    data = {**shown.data, **await asyncio.to_thread(_group_data, visit, group), "thread": found}
-    return replace(shown, template="groups/thread.html", data=data)
+    page = await chat.show(form, read, lambda _no: queries.mark_thread_read(peer, group, thread))
+    data = {**page.data, **await asyncio.to_thread(_group_data, visit, group), "thread": thread}
+    return replace(page, template="groups/thread.html", data=data)
 
 
 def _group_data(visit: Visit, group: Group) -> dict[str, object]:
+    """Return the variables that the pages of a chat and of a thread share."""
     circle = circle_of(visit.peer, group.info)
     return {
         "group": group,
@@ -175,14 +213,20 @@ def _group_data(visit: Visit, group: Group) -> dict[str, object]:
         "reader_count": count_readers(visit.peer, group.info, circle),
         "group_path": path_of(group.info.root),
         "path_of": path_of,
+        # Members write with a key that is unknown here; see ``key.py``.
         "is_key_doubted": bool(visit.peer.groups.keys.ahead(group.info.id)),
         "why_closed": visit.words.translate(actions.why_closed(group.info, circle)),
         "composers": [] if group.info.is_left else _composers(visit.peer, circle),
+        # The hidden fields that tell a composer's form where to publish.
         "fields": {"circle": circle.id} if circle else {"group": group.info.id},
     }
 
 
 def _composers(peer: Peer, circle: Circle | None) -> list[Composer]:
+    """Return the forms that other apps offer in the chat, such as that for a new question.
+
+    In a circle's chat, only somebody who has both asked to join and been admitted gets them.
+    """
     if circle is None:
         return peer.composers("group")
     is_member = peer.id in circle.members and circle.has_joined(peer.id)
@@ -191,14 +235,25 @@ def _composers(peer: Peer, circle: Circle | None) -> list[Composer]:
 
 async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
     """Return the group in the path, and its chat. Raises ApiError."""
+    # Taken before the members are read. Otherwise somebody who is added in between would be missing
+    # from a page with the newest version, which is then not renewed.
     changes = await changes_of(visit.peer, GroupsView.name)
     group = await group_at(visit)
     info = group.info
     thread = message_at(visit, "thread") if "thread" in visit.path else None
-    place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
+    draft_place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
     path = path_of(info.root, thread)
     circle = await asyncio.to_thread(circle_of, visit.peer, info)
-    return group, Chat(visit, path, GroupsView.name, place, info.members, info.id, changes, circle)
+    return group, Chat(
+        visit=visit,
+        path=path,
+        view=GroupsView.name,
+        place=draft_place,
+        readers=info.members,
+        group=info.id,
+        changes=changes,
+        circle=circle,
+    )
 
 
 async def write_in_group(visit: Visit) -> Answer:
@@ -207,6 +262,7 @@ async def write_in_group(visit: Visit) -> Answer:
     if visit.form.get("act") == "read":
         newest_no = number_in(visit.form, "newest")
         if newest_no is not None:
+            # A read mark only moves forward, so one beyond the log would cover future messages.
             queries.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
         return Moved(path_of(group.info.root))
 
@@ -214,8 +270,9 @@ async def write_in_group(visit: Visit) -> Answer:
         root = await asyncio.to_thread(_thread_for, chat, group, request.quote)
         return await actions.prepare(visit.peer, group, replace(request, root=root))
 
-    done = await chat.submit(prepare)
-    return await _show_group(chat, group, done) if isinstance(done, Form) else done
+    outcome = await chat.submit(prepare)
+    # ``submit`` returns the form if it is to be shown again, as for a preview or an error.
+    return await _show_group(chat, group, outcome) if isinstance(outcome, Form) else outcome
 
 
 def _thread_for(chat: Chat, group: Group, quote: str | None) -> MsgId | None:
@@ -224,23 +281,24 @@ def _thread_for(chat: Chat, group: Group, quote: str | None) -> MsgId | None:
         return quoted.thread
     peer = chat.visit.peer
     latest = queries.read_talk(peer, group, LATEST_SEARCHED).messages
-    last = next((each for each in reversed(latest) if not each.entry), None)
+    # A message with an ``entry`` is another app's, such as a question, and no post.
+    last = next((post for post in reversed(latest) if not post.entry), None)
     if last is None or chat.visit.now * 1000 - last.shown_ms > THREAD_PAUSE_MS_MAX:
         return None
     thread = queries.read_thread(peer, group, last.thread, limit=1)
-    # The replies to a question or a gathering are about that.
-    is_talk = thread.root is not None and not thread.root.entry
-    return thread.key if is_talk and thread.count < THREAD_MESSAGES_MAX else None
+    # Chatter must not continue the thread of a question or a gathering, whose replies are about it.
+    is_chatter = thread.root is not None and not thread.root.entry
+    return thread.key if is_chatter and thread.count < THREAD_MESSAGES_MAX else None
 
 
 async def write_in_thread(visit: Visit) -> Answer:
     """Carry out a form on the page of a thread."""
     group, chat = await _chat_at(visit)
     thread = message_at(visit, "thread")
-    done = await chat.submit(
+    outcome = await chat.submit(
         lambda request: actions.prepare(visit.peer, group, replace(request, root=thread))
     )
-    return await _show_thread(chat, group, done) if isinstance(done, Form) else done
+    return await _show_thread(chat, group, outcome) if isinstance(outcome, Form) else outcome
 
 
 async def save_draft(visit: Visit) -> Answer:
@@ -250,7 +308,7 @@ async def save_draft(visit: Visit) -> Answer:
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
-    """Return the number of groups with unread messages plus the number of invitations."""
+    """Return the menu's count: groups with unread messages, plus known people's invitations."""
     await visit.peer.groups.folded()
     await visit.peer.private.folded(GroupsView.name)
     return await asyncio.to_thread(_count_unread, visit.peer)
@@ -258,9 +316,8 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 def _count_unread(peer: Peer) -> int:
     groups = queries.groups_of(peer, peer.groups.all())
-    return queries.count_with_unread(peer, groups) + len(
-        peer.groups.invitations(with_requests=False)
-    )
+    unread_count = queries.count_with_unread(peer, groups)
+    return unread_count + len(peer.groups.invitations(with_requests=False))
 
 
 async def watch_new(visit: Visit) -> JsonValue:

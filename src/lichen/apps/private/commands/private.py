@@ -1,4 +1,9 @@
-"""The ``private`` command, which lists and shows conversations."""
+"""The ``private`` command, which lists and shows conversations.
+
+It sends the requests of ``api.py`` to the peer. ``session.out.value`` prints a text, or with
+``--json`` the value itself, and ``session.out.info`` adds remarks for people. The command's
+docstring is its translated help.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -70,24 +75,31 @@ async def private_command(
     async with session.client() as client:
         feeds = [FeedId(await resolve_id(client, who, PERSON)) for who in people]
         if feeds:
-            found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
+            is_found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
         else:
-            found = await _show_all(session, client, limit, since)
-        if found and is_marking:
+            is_found = await _show_all(session, client, limit, since)
+        if is_found and is_marking:
             await api.MarkRead(feeds or None).call(client)
         await warn_if_incomplete(session.out, client)
-    return Exit.DONE if found else Exit.NOT_FOUND
+    return Exit.DONE if is_found else Exit.NOT_FOUND
 
 
 async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
-    most = limit if since.ms is None else max(limit, LIMIT_MAX)  # old unread ones come first
-    listed = await api.ListConversations(most).call(client)
-    listed = [each for each in listed if since.includes(_written_ms(each.last))][:limit]
-    # Every conversation shows the same names, so any of their messages selects them.
-    names = Names(client, next((each.last.key for each in listed if each.last), None))
-    await names.learn(ref for each in listed for ref in each.people)
-    for each in listed:
-        session.out.value(each, _summary(each, names))
+    """Print the list of conversations. Return True, since an empty list is no error."""
+    # Unread conversations come first even if they are old. With --since they could use up the
+    # limit, so more are fetched.
+    fetch_limit = limit if since.ms is None else max(limit, LIMIT_MAX)
+    listed = await api.ListConversations(fetch_limit).call(client)
+    listed = [
+        conversation for conversation in listed if since.includes(_written_ms(conversation.last))
+    ][:limit]
+    # Given any private message, ``Names`` prefers the names given in the owner's circles.
+    names = Names(
+        client, next((conversation.last.key for conversation in listed if conversation.last), None)
+    )
+    await names.learn(feed for conversation in listed for feed in conversation.people)
+    for conversation in listed:
+        session.out.value(conversation, _format_summary(conversation, names))
     if not listed:
         session.out.info(since.if_empty(_("You have no private conversations yet.")))
         session.out.info(_("Next: lichen post --to NAME TEXT"))
@@ -97,6 +109,7 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
 async def _show_one(
     session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
+    """Print a conversation, and return whether it has messages, even if --since omits them all."""
     out = session.out
     names = None
     message = None
@@ -107,12 +120,13 @@ async def _show_one(
         out.value(message, await render_post(message, names, out))
     if message is None:
         out.info(_("This conversation has no messages."))
+    # The last message is from or to an identity from which the owner has moved.
     elif message.earlier:
         out.info(_("You write here as your new identity. They may not know it yet."))
     return message is not None
 
 
-def _summary(conversation: api.ConversationSummary, names: Names) -> str:
+def _format_summary(conversation: api.ConversationSummary, names: Names) -> str:
     """Format a conversation: time, people and unread count, then the start of its last message."""
     people = ", ".join(map(names.name, conversation.people))
     last = conversation.last
@@ -125,4 +139,5 @@ def _summary(conversation: api.ConversationSummary, names: Names) -> str:
 
 
 def _written_ms(message: DecryptedPost | None) -> float:
+    """Return the time that a message claims, or its time of receipt if that is implausible."""
     return believable_ms(message.timestamp, message.received) if message else 0

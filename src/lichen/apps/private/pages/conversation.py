@@ -1,4 +1,14 @@
-"""The chat of one conversation, and its drafts."""
+"""The chat page of one conversation, and its drafts.
+
+A conversation is the set of people who can read its messages. The page's path names the *others* in
+it: everybody but the owner, or the owner alone for notes to oneself. ``appkit.chat.Chat`` renders
+the chat, saves drafts and carries out forms. This module tells it which messages to show and how to
+prepare a new one, and adds warnings about people whom a message may not reach.
+
+A ``_no`` is a ``received_no``, a position in this peer's log, and a *read mark* is the one up to
+which the owner has read. The query ``before`` asks for an earlier page. The page's data is also its
+JSON form, whose keys are released and stay even if no template uses them.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Collection, Iterable
@@ -26,35 +36,38 @@ from lichen.text.chat import chat_words
 
 
 class Draft(msgspec.Struct, frozen=True):
-    """An unsent text. ``since`` is the owner's last sequence when its form was first shown."""
+    """An unsent text with the people it is for, as the list of chats and the JSON forms have it."""
 
     word: str
+    """The random id of the form in which the text was typed."""
     others: tuple[FeedId, ...]
     text: str
     answers: MsgId | None = None
+    """The message that the draft replies to."""
     since: int = 0
+    """The owner's last sequence when the form was first shown. A sent copy would come after it."""
     saved_ms: float = 0.0
 
     @classmethod
-    def of(cls, typed: FormDraft, others: Iterable[FeedId]) -> Self:
+    def of(cls, draft: FormDraft, others: Iterable[FeedId]) -> Self:
         """Return the draft of a form for these people."""
-        return cls(typed.word, (*others,), typed.text, typed.answers, typed.since, typed.saved_ms)
+        return cls(draft.word, (*others,), draft.text, draft.answers, draft.since, draft.saved_ms)
 
     @property
     def words(self) -> str:
-        """Return its first words, for a list."""
+        """Return the start of the text, for the list of chats."""
         return chat_words(self.text)
 
 
 def drafts_of(peer: Peer) -> list[Draft]:
     """Return all drafts, the most recently saved first."""
-    found = (Draft.of(each, _people_of(each)) for each in saved_drafts(peer, "private"))
-    return [each for each in found if each.others]
+    drafts = (Draft.of(saved, _people_of(saved)) for saved in saved_drafts(peer, "private"))
+    return [draft for draft in drafts if draft.others]
 
 
-def _people_of(typed: FormDraft) -> list[FeedId]:
-    people = typed.place.get("people")
-    return [each for each in people if is_feed_id(each)] if isinstance(people, list) else []
+def _people_of(draft: FormDraft) -> list[FeedId]:
+    people = draft.place.get("people")
+    return [feed for feed in people if is_feed_id(feed)] if isinstance(people, list) else []
 
 
 async def _chat(visit: Visit) -> Chat:
@@ -62,7 +75,13 @@ async def _chat(visit: Visit) -> Chat:
     others = people_at(visit)
     await queries.folded(visit.peer)
     readers = frozenset({visit.peer.id, *others})
-    return Chat(visit, path_of(others), ConversationsView.name, {"people": [*others]}, readers)
+    return Chat(
+        visit=visit,
+        path=path_of(others),
+        view=ConversationsView.name,
+        place={"people": [*others]},
+        readers=readers,
+    )
 
 
 async def show_one(visit: Visit) -> Answer:
@@ -75,32 +94,45 @@ async def _show(chat: Chat, form: Form) -> Answer:
     peer = chat.visit.peer
     others = people_at(chat.visit)
     before = query_number(chat.visit, "before")
-    found = queries.Conversation(others)
+    # ``read`` replaces this empty conversation, and the code below uses what it read last.
+    conversation = queries.Conversation(others)
 
     def read(size: int) -> Window:
-        nonlocal found
-        # An open page passes the mark that it began with, so that late messages stay on it.
+        nonlocal conversation
+        # Unread messages that belong on an earlier page are added to the newest one. An open page
+        # passes the mark that it began with as ``read``, so that they stay once they are read.
         late = 0 if before else query_number(chat.visit, "read") or queries.read_to(peer, others)
-        found = queries.read_conversation(peer, others, before=before, limit=size, late_after=late)
-        numbers = found.read_to_no, found.newest_no, found.hidden_count
-        return Window(found.messages, *numbers, found.earlier_before)
+        conversation = queries.read_conversation(
+            peer, others, before=before, limit=size, late_after=late
+        )
+        return Window(
+            posts=conversation.messages,
+            read_to_no=conversation.read_to_no,
+            newest_no=conversation.newest_no,
+            hidden_count=conversation.hidden_count,
+            earlier=conversation.earlier_before,
+        )
 
-    shown = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, found))
-    moved = cast("dict[FeedId, FeedId]", shown.data["moved"])
+    page = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, conversation))
+    # Both map old keys to new ones. ``moved``: the owner has accepted the move, and cannot write to
+    # the old key. ``replaced``: a circle's steward says so, which only causes a warning.
+    moved = cast("dict[FeedId, FeedId]", page.data["moved"])
     replaced = await asyncio.to_thread(unreached_new_keys, peer, others)
     circles = await own_circles(peer)
     data = {
         **asdict(form),
-        **shown.data,
-        "conversation": found,
+        **page.data,
+        "conversation": conversation,
         "others_max": OTHERS_MAX,
         "replaced": replaced,
-        "departed": await asyncio.to_thread(_departed_among, peer, circles, found),
+        "departed": await asyncio.to_thread(_departed_among, peer, circles, conversation),
+        # The same conversation with the new keys.
         "new_path": path_of({(moved or replaced).get(feed, feed) for feed in others}),
         "draft": Draft.of(form.draft, others),
+        # The forms that other apps offer here; none for notes to oneself.
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
     }
-    return replace(shown, template="private/one.html", data=data)
+    return replace(page, template="private/one.html", data=data)
 
 
 def _departed_among(
@@ -108,26 +140,34 @@ def _departed_among(
 ) -> list[FeedId]:
     """Return who has left the owner's private circles and their chats, and not written since.
 
-    Their peer may have stopped, or may no longer fetch the owner's messages.
+    Their peer may have stopped, or may no longer fetch the owner's messages. A ``Community`` is a
+    circle with those that continue it, which are its ``line``.
     """
     communities = [peer.circles.community(circle) for circle in circles]
     departed = []
     for feed in conversation.others:
         if any(community.is_here(feed) for community in communities):
             continue
-        left = [
+        former_circles = [
             circle
             for community in communities
+            # A replaced key has a warning of its own.
             if feed not in community.replaced
             for circle in community.line
             if feed in circle.ever_members
         ]
-        chats = (peer.groups.get(each.readers) for each in left)
-        if not left or any(chat and feed in chat.members for chat in chats):
+        chats = (peer.groups.get(circle.readers) for circle in former_circles)
+        # Skip somebody who was never in these circles, or is still in the group of one.
+        if not former_circles or any(chat and feed in chat.members for chat in chats):
             continue
-        notices = [notice.sequence for each in left if (notice := each.notice_of(feed))]
-        written = (each.stored.sequence for each in conversation.messages if each.feed == feed)
-        if not notices or max(written, default=0) < max(notices):
+        leave_sequences = [
+            notice.sequence for circle in former_circles if (notice := circle.notice_of(feed))
+        ]
+        written_sequences = (
+            message.stored.sequence for message in conversation.messages if message.feed == feed
+        )
+        # Somebody who was removed has written no notice of leaving with which to compare.
+        if not leave_sequences or max(written_sequences, default=0) < max(leave_sequences):
             departed.append(feed)
     return departed
 
@@ -136,12 +176,14 @@ async def write(visit: Visit) -> Answer:
     """Carry out a form of the chat for the people in the path."""
 
     def prepare_here(request: PrivatePostRequest) -> Awaitable[Prepared]:
-        placed = asdict(replace(request, root=request.quote))
-        return prepare(visit.peer, WritePrivately([*people_at(visit)], **placed))
+        # A message that quotes another one replies in that one's thread.
+        fields = asdict(replace(request, root=request.quote))
+        return prepare(visit.peer, WritePrivately([*people_at(visit)], **fields))
 
     chat = await _chat(visit)
-    done = await chat.submit(prepare_here)
-    return await _show(chat, done) if isinstance(done, Form) else done
+    outcome = await chat.submit(prepare_here)
+    # ``submit`` returns the form if it is to be shown again, as for a preview or an error.
+    return await _show(chat, outcome) if isinstance(outcome, Form) else outcome
 
 
 async def save_draft(visit: Visit) -> Answer:

@@ -1,4 +1,13 @@
-"""The list of chats, and the form that starts a conversation."""
+"""The list under Chats, and the form that starts a conversation.
+
+The list merges the owner's conversations with the rows that other apps add through ``App.chats``,
+such as groups. Those apps may also add sections above it, such as invitations. Rows are first made
+without their last message, which is decrypted only for the page that is shown.
+
+A page's *twin* is its JSON form, for scripts. Its keys are released, so the twin lists
+conversations alone, with the unread ones first. A ``_no`` is a ``received_no``, a position in this
+peer's log. A *watch* is a query that an open page repeats.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -42,24 +51,33 @@ from lichen.sdk.web import (
 
 
 async def show_all(visit: Visit) -> Answer:
-    """Show conversations and the chats of other apps in one list, the newest first."""
+    """Show conversations and the chats of other apps in one list, the newest first.
+
+    The query ``after`` is the number of rows on the pages before this one.
+    """
     peer = visit.peer
     first = number_in(visit.query, "after") or 0
+    # "Mark all as read" sends this back. It is taken before reading, so that a message that arrives
+    # meanwhile stays unread.
     newest_no = peer.log.last_no
     end = first + queries.LISTED_MAX
     await queries.folded(peer)
-    added, sections = await chat_items(visit), await chat_parts(visit)
-    version = await _version(visit, added, sections)
-    found = await asyncio.to_thread(queries.summaries, peer)
-    if not visit.is_twin:  # among equal times, the last received comes first
-        found.sort(key=lambda each: -each.last_no)
+    app_rows = await chat_items(visit)
+    sections = await chat_parts(visit)
+    version = await _version(visit, app_rows, sections)
+    summaries = await asyncio.to_thread(queries.summaries, peer)
+    # Rows of equal time keep this order in the sort below, so reading a chat does not move it.
+    if not visit.is_twin:
+        summaries.sort(key=lambda summary: -summary.last_no)
     drafts = await asyncio.to_thread(drafts_of, peer)
-    items = await asyncio.to_thread(_items, visit, found, drafts)
-    if visit.is_twin:  # it has the conversations alone
-        newest_no = max((each.last_no for each in found), default=0)
+    rows = await asyncio.to_thread(_conversation_rows, visit, summaries, drafts)
+    if visit.is_twin:
+        newest_no = max((summary.last_no for summary in summaries), default=0)
     else:
-        items = sorted([*items, *added], key=lambda each: -each.at_ms)
-    page, conversations = await asyncio.to_thread(_with_lines, visit, items[first:end], found)
+        rows = sorted([*rows, *app_rows], key=lambda row: -row.at_ms)
+    page, conversations = await asyncio.to_thread(
+        _with_last_messages, visit, rows[first:end], summaries
+    )
     people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
@@ -71,37 +89,46 @@ async def show_all(visit: Visit) -> Answer:
         "conversations": conversations,
         "drafts": drafts,
         "newest_no": newest_no,
-        "has_unread": any(each.unread for each in items),
-        "next_first": end if end < len(items) else None,
+        "has_unread": any(row.unread for row in rows),
+        "next_first": end if end < len(rows) else None,
         "faces": await peer.faces(people, is_private=True),
     }
     return Shown("private/all.html", data)
 
 
-def _items(visit: Visit, found: Sequence[Summary], drafts: Sequence[Draft]) -> list[ChatItem]:
+def _conversation_rows(
+    visit: Visit, summaries: Sequence[Summary], drafts: Sequence[Draft]
+) -> list[ChatItem]:
     """Return a row, without its last line, for each conversation that has messages or a draft."""
-    times = queries.last_times(visit.peer, found)
-    items = {
-        each.others: ChatItem(
-            path_of(each.others), "", each.others, times[each.others], each.unread
+    times = queries.last_times(visit.peer, summaries)
+    rows = {
+        summary.others: ChatItem(
+            path_of(summary.others), "", summary.others, times[summary.others], summary.unread
         )
-        for each in found
+        for summary in summaries
     }
+    # Oldest first, so that a conversation ends up with its latest draft.
     for draft in reversed(drafts):
-        item = items.get(draft.others) or ChatItem(path_of(draft.others), "", draft.others, 0)
-        words = draft.words or visit.words.gettext("Attachment")
-        items[draft.others] = replace(item, draft=words, at_ms=max(item.at_ms, draft.saved_ms))
-    return [*items.values()]
+        row = rows.get(draft.others) or ChatItem(path_of(draft.others), "", draft.others, 0)
+        excerpt = draft.words or visit.words.gettext("Attachment")
+        rows[draft.others] = replace(row, draft=excerpt, at_ms=max(row.at_ms, draft.saved_ms))
+    return [*rows.values()]
 
 
-def _with_lines(
-    visit: Visit, page: Sequence[ChatItem], found: Sequence[Summary]
+def _with_last_messages(
+    visit: Visit, page: Sequence[ChatItem], summaries: Sequence[Summary]
 ) -> tuple[list[ChatItem], list[Summary]]:
-    """Decrypt the last messages of the conversations on a page."""
-    people = {each.people for each in page}
-    listed = queries.with_last(visit.peer, [each for each in found if each.others in people])
-    last = {path_of(each.others): each.last for each in listed}
-    return [with_line(visit, each, last.get(each.path)) for each in page], listed
+    """Decrypt the last messages of the conversations on a page.
+
+    Return the page's rows with those messages, and the summaries of its conversations. The rows of
+    other apps stay as they are.
+    """
+    people = {row.people for row in page}
+    listed = queries.with_last(
+        visit.peer, [summary for summary in summaries if summary.others in people]
+    )
+    last = {path_of(summary.others): summary.last for summary in listed}
+    return [with_line(visit, row, last.get(row.path)) for row in page], listed
 
 
 async def watch_list(visit: Visit) -> JsonValue:
@@ -109,9 +136,10 @@ async def watch_list(visit: Visit) -> JsonValue:
     return {"version": await _version(visit, await chat_items(visit), await chat_parts(visit))}
 
 
-async def _version(visit: Visit, added: Sequence[ChatItem], sections: Sequence[Shown]) -> str:
-    own = await version_of(visit.peer, ConversationsView.name), await watch_unread(visit)
-    return digest_of([own, added, [each.data.get("version") for each in sections]])
+async def _version(visit: Visit, app_rows: Sequence[ChatItem], sections: Sequence[Shown]) -> str:
+    """Return a digest that changes with the conversations, their unread count, and apps' parts."""
+    own_state = await version_of(visit.peer, ConversationsView.name), await watch_unread(visit)
+    return digest_of([own_state, app_rows, [section.data.get("version") for section in sections]])
 
 
 async def mark_all_read(visit: Visit) -> Answer:
@@ -129,7 +157,12 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 
 async def choose(visit: Visit) -> Answer:
-    """Show the form for selecting people, or redirect to the conversation with them."""
+    """Show the form for selecting people, or redirect to the conversation with them.
+
+    The form is sent by GET. ``name`` is a search, and ``act=write`` says that the selection is
+    complete. If that has nobody or more than ``OTHERS_MAX`` people, the form is shown again and
+    says so.
+    """
     await queries.folded(visit.peer)
     query = visit.query
     name = query.get("name", "").strip()[:NAME_TYPED_MAX]
@@ -137,6 +170,8 @@ async def choose(visit: Visit) -> Answer:
     if query.get("act") == "write" and chosen and len(chosen) <= OTHERS_MAX:
         return Moved(path_of(chosen))
     peer = visit.peer
+    # People with whom the owner has conversations are offered first, and the owner's earlier
+    # identities not at all.
     first = await asyncio.to_thread(partners, peer)
     offered = await asyncio.to_thread(
         people_called,
@@ -146,6 +181,7 @@ async def choose(visit: Visit) -> Answer:
         first=first,
         besides=[*chosen, *peer.private.own_ids[1:]],
     )
+    # While the public network is switched off, strangers are offered only by their id.
     offered = await asyncio.to_thread(within_reach, visit, offered, name)
     old = await asyncio.to_thread(old_identities, peer, [*chosen, *offered])
     return Shown(

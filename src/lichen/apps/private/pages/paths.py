@@ -1,4 +1,9 @@
-"""The paths of conversations, which list their people, and links to them."""
+"""The paths of conversations, which list their people, and links to them.
+
+A conversation is the set of people who can read its messages. Its path names the *others*:
+everybody but the owner's present and earlier identities, or the owner alone for notes to oneself.
+``path_of_message`` and ``ties_with`` are the app's hooks ``private_path`` and ``ties``.
+"""
 
 from collections.abc import Iterable
 
@@ -15,9 +20,13 @@ from lichen.words import N_
 
 SEPARATOR = "."
 """Separates the people in the path of a conversation."""
-_WITH = """
+_WITH_FEED = """
 SELECT people FROM private_conversations WHERE last_no > 0 AND instr(people, ?)
 AND type IN (SELECT value FROM json_each(?)) ORDER BY last_no DESC
+"""
+"""The people, as JSON, of the conversations with a feed. A conversation may have several rows.
+
+``last_no > 0`` is always true, and lets SQLite search the index of that column.
 """
 
 
@@ -27,14 +36,18 @@ def path_of(people: Iterable[FeedId]) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the page that a message's ``Kind`` names, else its link in a conversation, or None."""
+    """Return where a link to a private message leads; None if no conversation shows it.
+
+    An app may have a page of its own for the message's type. Otherwise the link leads to the page
+    of the conversation that has the message.
+    """
     key = opened.stored.key
     others = others_of(opened.recps, *peer.private.own_ids)
     if own_page := own_page_of(peer, opened):
         return own_page
     if read_message(peer, key) is None:
         return None
-    is_recent = any(each.key == key for each in read_conversation(peer, others).messages)
+    is_recent = any(message.key == key for message in read_conversation(peer, others).messages)
     page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
     return f"{path_of(others)}{page}#m-{segment_of(key)}"
 
@@ -42,13 +55,29 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
 def people_at(visit: Visit) -> tuple[FeedId, ...]:
     """Return the other people of the conversation in the path. Raises ApiError."""
     segments = visit.path["people"].split(SEPARATOR)
-    people = {feed_at(replace(visit, path={"feed": each})) for each in segments}
+    # ``feed_at`` parses one value of a path, so each segment is passed as if it were that.
+    people = {feed_at(replace(visit, path={"feed": segment})) for segment in segments}
     return others_of(people, *visit.peer.private.own_ids)
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the conversations with another feed, newest first, even if it is blocked."""
-    own = peer.private.own_ids
-    rows = [] if feed == peer.id else peer.private.views.read(_WITH, (feed, shown_types(peer)))
-    found = dict.fromkeys(others_of(orjson.loads(str(people)), *own) for (people,) in rows)
-    return [Tie("conversation", N_("Conversation"), "", path_of(each), each) for each in found]
+    """Return the conversations with a feed, newest first, even if the feed is blocked.
+
+    These would lack messages if the feed were removed from this computer. The owner's own feed has
+    none: conversations carry on after a move to a new identity.
+    """
+    own_ids = peer.private.own_ids
+    rows = [] if feed == peer.id else peer.private.views.read(_WITH_FEED, (feed, shown_types(peer)))
+    conversations = dict.fromkeys(
+        others_of(orjson.loads(str(people)), *own_ids) for (people,) in rows
+    )
+    return [
+        Tie(
+            kind="conversation",
+            label=N_("Conversation"),
+            name="",
+            path=path_of(others),
+            people=others,
+        )
+        for others in conversations
+    ]
