@@ -325,6 +325,24 @@ def test_feeds_that_arrive_one_after_another_are_shown_by_time(
     visit(scene)
 
 
+def test_a_link_leads_to_an_old_message_that_arrived_last(
+    visit: Visit, writer: Any, seal: Any, follow: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        await follow(site, anna)
+        old = seal(anna, [site.own], text="Written long ago")
+        newer = {"type": "post", "text": "Just now", "recps": [site.own, anna.id]}
+        await site.service.publish([newer] * (MESSAGES_MAX + 1))
+        await site.receive(anna)
+        await site.call("private.markRead", {})
+        moved = await site.browser.get(f"/thread/{segment_of(old)}")
+        path, _sign, anchor = moved.headers["location"].partition("#")
+        assert f'id="{anchor}"' in (await site.get(path)).text
+
+    visit(scene)
+
+
 def test_the_list_shows_the_message_that_ends_the_chat(
     visit: Visit, writer: Any, seal: Any, follow: Any
 ) -> None:

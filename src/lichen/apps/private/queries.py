@@ -83,6 +83,11 @@ SELECT at_ms, received_no FROM private_said WHERE conversation = ?
 AND +type IN (SELECT value FROM json_each(?)) AND (at_ms, received_no) < (?, ?)
 ORDER BY at_ms DESC, received_no DESC LIMIT ?
 """
+_WRITTEN_NEXT = """
+SELECT at_ms, received_no FROM private_said WHERE conversation = ?
+AND +type IN (SELECT value FROM json_each(?)) AND (at_ms, received_no) > (?, ?)
+ORDER BY at_ms, received_no LIMIT 1
+"""
 _LAST_TIMES = """
 SELECT c.key, (
     SELECT at_ms FROM private_said s WHERE conversation = unhex(c.key) AND +received_no <= c.value
@@ -389,6 +394,18 @@ def read_conversation(
         hidden_count=len(readable) - len(visible),
         earlier_before=positions[limit - 1][1] if has_earlier else None,
     )
+
+
+def before_for_page_ending_with(
+    peer: Peer, others: Collection[FeedId], message: Message
+) -> int | None:
+    """Return the ``before`` of the page that ends with a message; None for the newest page.
+
+    That is the ``received_no`` of the message written next, which need not have arrived next.
+    """
+    ids = conversation_ids(others, *peer.private.own_ids)
+    later = _positions(peer, ids, _WRITTEN_NEXT, int(message.shown_ms), message.stored.received_no)
+    return min(later)[1] if later else None
 
 
 def _positions(peer: Peer, ids: Iterable[bytes], query: str, *values: int) -> list[tuple[int, int]]:

@@ -11,7 +11,7 @@ import orjson
 from msgspec.structs import replace
 
 from lichen.appkit.private_posts import own_page_of, shown_types
-from lichen.apps.private.queries import read_conversation, read_message
+from lichen.apps.private.queries import before_for_page_ending_with, read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.sdk import Opened, Peer, Tie
@@ -45,10 +45,12 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     others = others_of(opened.recps, *peer.private.own_ids)
     if own_page := own_page_of(peer, opened):
         return own_page
-    if read_message(peer, key) is None:
+    message = read_message(peer, key)
+    if message is None:
         return None
-    is_recent = any(message.key == key for message in read_conversation(peer, others).messages)
-    page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
+    is_recent = any(recent.key == key for recent in read_conversation(peer, others).messages)
+    before = None if is_recent else before_for_page_ending_with(peer, others, message)
+    page = f"?before={before}" if before else ""
     return f"{path_of(others)}{page}#m-{segment_of(key)}"
 
 
