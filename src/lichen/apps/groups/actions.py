@@ -77,8 +77,7 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
     check_people(people)
-    # Only members who are known to have joined are refused. The others may have declined, and can
-    # be invited again.
+    # A member who is not known to have joined may have declined, and can be invited again.
     if (await asyncio.to_thread(active_members, peer, group)).intersection(people):
         raise ApiError("refused", N_("This person is in the group already."))
     await peer.groups.invite(group.info.id, people, invitation_text(group.name, text))
@@ -141,8 +140,9 @@ def invitation_text(name: str, text: str) -> str:
 def why_closed(info: GroupInfo, circle: Circle | None) -> Phrase:
     """Return why the owner cannot write in a group that counts as left.
 
-    ``circle`` is the circle whose chat the group is, if any; its members are not told of a "group".
-    A group also counts as left if only an earlier identity of the owner was in it.
+    ``circle`` is the circle whose chat the group is, if any. Pages present such a group as the
+    circle, so the sentence speaks of that. A group also counts as left if only an earlier identity
+    of the owner was in it.
     """
     if circle is not None:
         return N_("You are no longer in this circle.")

@@ -37,7 +37,7 @@ class GroupInvitation(Hidden, frozen=True, rename="camel"):
     creator: FeedId
     invited_by: FeedId
     text: str
-    """What the inviter wrote. Lichen puts the name of the group or circle on the first line."""
+    """What the inviter wrote. Its first line is usually the name of the group or circle."""
     message: MsgId
     """The message that contains the invitation."""
     declined: bool
@@ -76,7 +76,10 @@ class Unsettled(Hidden, frozen=True):
 
 
 class ListInvitations(Request[list[GroupInvitation]]):
-    """List the open invitations, newest first. Those from blocked people are left out."""
+    """List the open invitations: those of known people first, then newest first.
+
+    Those from blocked people are left out.
+    """
 
     METHOD = "groups.invitations"
     IS_PRIVATE = True
@@ -188,9 +191,10 @@ class ListUnsettled(Request[list[Unsettled]]):
 class WriteAnyway(Request[list[FeedId]]):
     """Allow writing with the old key, although members have changed to an unknown one.
 
-    The steward's messages that name the new key have not arrived here. Somebody who was removed for
-    good may therefore read what the owner writes. Return the members who have changed keys, or an
-    empty list if there was nothing to allow.
+    Messages of the steward that name the new key may be missing here. Somebody who was removed for
+    good may then read what the owner writes. Return the members who have changed keys, or an empty
+    list if there was nothing to allow. The steward counts among them if a removal for good has
+    arrived without its new key.
     """
 
     METHOD = "groups.writeAnyway"

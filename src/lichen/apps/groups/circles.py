@@ -66,7 +66,8 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
 def count_readers(peer: Peer, info: GroupInfo, circle: Circle | None) -> int:
     """Count the people who can read a group. ``circle`` is the result of ``circle_of``.
 
-    A member whose key the circle has replaced counts once, even if both keys can read.
+    A member whose key the circle has replaced counts once, even if both keys can read. If the owner
+    has accepted that member's move, both count: somebody else may have the old key.
     """
     readers = {*info.readers}
     return len(readers.difference(second_keys(peer, readers, circle) if circle else ()))

@@ -117,7 +117,10 @@ async def _advance(peer: Peer, consent: Consent) -> MsgId | None:
 
 
 def _has_ended(peer: Peer, consent: Consent) -> bool:
-    """Return whether a consent is fulfilled or expired, its inviter blocked or its group left."""
+    """Return whether a consent is fulfilled or expired, its inviter blocked or its group left.
+
+    It also ends if the invitation's message is missing from the log.
+    """
     invitation = peer.log.get(consent.message)
     info = _group_of(peer, consent)
     if invitation is None or peer.relation(invitation.author) == BLOCKS:
@@ -197,7 +200,7 @@ def _wait_of(peer: Peer, consent: Consent) -> Wait | None:
 
 
 async def duties(peer: Peer) -> list[Duty]:
-    """Return what ``resume`` would publish. Home lists it while background work is paused."""
+    """Return what ``resume`` would publish, for Home to list while signing awaits the owner."""
     circle_ids = await asyncio.to_thread(
         lambda: [_circle_to_ask(peer, consent) for consent in _saved_consents(peer)]
     )

@@ -224,6 +224,7 @@ def _other_readers(evidence: _Evidence, circle: Circle) -> set[FeedId]:
 
     readers = {feed for feed, _addition in evidence.additions()}
     invited = {feed for feed, addition in evidence.additions() if is_for_circle(addition)}
+    # Former members count as members only in a group that was made for the circle.
     members = [ancestor.ever_members for ancestor in lineage] if has_own_group else [circle.members]
     return readers.difference(invited, *members)
 

@@ -109,7 +109,10 @@ class Thread(msgspec.Struct, frozen=True):
     read_to_no: int = 0
     """How far the owner had read the thread."""
     newest_no: int = 0
-    """The highest ``received_no`` on this page, up to which seeing it marks the thread as read."""
+    """The highest ``received_no`` of the root and this page's replies.
+
+    Seeing the page marks the thread as read up to it.
+    """
     earlier_before: int | None = None
     """The ``before`` for the page of earlier replies; None if there are none."""
 

@@ -165,6 +165,7 @@ def _find_circle(peer: Peer, text: str) -> tuple[Invitation, InvitedCircle]:
         invitations = [
             invitation for invitation in invitations if invitation.id.startswith(id_prefix)
         ]
+    # An empty text would begin every name, so it matches nothing.
     matches = [
         (invitation, circle)
         for invitation, circle in zip(invitations, invited_circles(peer, invitations), strict=True)

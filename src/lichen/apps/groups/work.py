@@ -71,7 +71,7 @@ async def on_sync(peer: Peer) -> int | None:
 
 
 async def duties(peer: Peer) -> Sequence[Duty]:
-    """Return what ``work`` would publish. Home lists it while background work is paused."""
+    """Return what ``work`` would publish, for Home to list while signing awaits the owner."""
     return await _duties(peer) if peer.note(JOINING) else []
 
 

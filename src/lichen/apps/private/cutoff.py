@@ -46,13 +46,13 @@ def old_until(peer: Peer) -> tuple[float, int]:
     """Return the cutoff: a claimed time, and a ``received_no`` (a position in this peer's log).
 
     A message is old if it claims an earlier time, and was received up to that number. For an
-    identity that was created here the result is ``(0.0, 0)``: nothing is old, and an early
-    timestamp means a wrong clock.
+    identity that does not count as imported the result is ``(0.0, 0)``: nothing is old, and an
+    early timestamp means a wrong clock.
     """
     since_ms = first_use_ms(peer)
     first_messages = (peer.log.at(own_id, 1) for own_id in peer.private.own_ids[::-1])
     first = next(filter(None, first_messages), None)
-    # Only an imported identity has written something before this peer first ran.
+    # An identity counts as imported if its first message is older than the recorded first use.
     if first is None or decode_row(first).timestamp >= since_ms:
         return 0.0, 0
     return since_ms, peer.log.last_no_at(since_ms + OLD_FOR_S * 1000)

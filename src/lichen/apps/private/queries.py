@@ -216,7 +216,10 @@ def _last_numbers(
 
 
 def basis_of(peer: Peer) -> object:
-    """Return a value that changes when a message is added to a conversation, or answers one."""
+    """Return a value for caches, which changes when a conversation gains a message.
+
+    It also changes when a private edit, deletion, reaction or reply may have arrived.
+    """
     return peer.private.views.changes(ConversationsView.name), peer.private.changes()
 
 
@@ -260,9 +263,9 @@ def _unread_counts(
 ) -> Counter[tuple[FeedId, ...]]:
     """Count the unread messages of others in each conversation.
 
-    Deleted messages and those of blocked people do not count. Nor do those from before the owner's
-    identity was imported (see ``cutoff.py``), unless they claim a time before Scuttlebutt began,
-    which means that the author's clock was not set.
+    Requests count only ``with_requests``. Deleted messages and those of blocked people do not
+    count. Nor do those from before the owner's identity was imported (see ``cutoff.py``), unless
+    they claim a time before Scuttlebutt began, which means that the author's clock was not set.
     """
     # For each id in hex, the conversation that it belongs to, and the read mark of that.
     by_id: dict[str, tuple[tuple[FeedId, ...], int]] = {}
@@ -337,7 +340,8 @@ def with_last(peer: Peer, listed: Sequence[Summary]) -> list[Summary]:
 def _last_written(peer: Peer, summary: Summary) -> int:
     """Return the ``received_no`` of the message to show as a conversation's last.
 
-    That is the one written last, which after a restore is often not the one received last.
+    With one other person that is the one written last, which after a restore is often not the one
+    received last.
     """
     # Among several people, the one written last could be a request, which no preview shows.
     if len(summary.others) > 1:
@@ -345,6 +349,8 @@ def _last_written(peer: Peer, summary: Summary) -> int:
     ids = conversation_ids(summary.others, *peer.private.own_ids)
     latest = _positions(peer, ids, _WRITTEN_BEFORE, EVERYTHING, 0, 1)
     _, number = max(latest, default=(0, EVERYTHING))
+    # Fall back on ``last_no`` if no message was found, or if it arrived after ``last_no``, which
+    # ``last_times`` ignores too.
     return min(number, summary.last_no)
 
 

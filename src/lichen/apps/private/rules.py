@@ -91,7 +91,8 @@ def place_of_answer(
 def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[FeedId] | None:
     """Return the author and the recipients of a message, or None if it is for a group.
 
-    ``recps`` names feeds either by id or as ``{link: id}``; anything else in it is ignored.
+    ``recps`` names feeds either by id or as ``{link: id}``; anything else in it is ignored. In a
+    post without ``recps``, the field ``to`` of the program Oasis stands in for it.
     """
     recps = named_readers(content)
     recipients = recps if isinstance(recps, list) else []

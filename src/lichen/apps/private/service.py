@@ -125,6 +125,7 @@ def _fields_for_oasis(
     fields: dict[str, JsonValue] = {"private": True, "to": recps}
     if key := request.quote or request.root:
         answered = queries.read_message(peer, check_message_id(key), frozenset(request.people))
+        # A chat hides a post's subject behind its content warning, which the reply would lack.
         if answered and answered.said.subject and not answered.said.warning:
             subject = clean_line(answered.said.subject, SUBJECT_CHARACTERS_MAX)
             # A file counts as shared once an own message names it, so somebody else's subject is

@@ -1,9 +1,10 @@
 """The page that asks before the owner writes under a key that other members have given up.
 
 When the steward of a private circle removes somebody for good, the group gets a new key. Members
-who write with a key that this peer does not know are *ahead*: the steward's messages about it have
-not arrived here, and the removed person could read what the owner writes. Any member can forge such
-a change of key, so the owner is asked rather than refused. The group's chat links here.
+who write with a key that this peer does not know are *ahead*. So is the steward, if the removal has
+arrived without the new key. The removed person might then read what the owner writes. But any
+member can forge a change of key, so the owner is asked rather than refused. The group's chat links
+here.
 """
 
 import asyncio
