@@ -1,4 +1,11 @@
-"""The commands of the social app."""
+"""The commands of the social app, and the message types that it describes in the terminal.
+
+The command line reads this table for its help, and imports a module only when it is needed. A
+command is given as ``name: (module, line of help)``, and that module of this package defines
+``NAME_command``. For each message type under ``lines``, the module ``lines`` defines ``TYPE_line``.
+A hyphen in either name becomes an underscore. The commands in ``first`` open their section of the
+help.
+"""
 
 from lichen.sdk.cli import Commands, _
 

@@ -1,4 +1,14 @@
-"""``moves``: list, accept and dismiss claims that people have moved to new identities."""
+"""``moves``: list, accept and dismiss claims that people have moved to new identities.
+
+Somebody whose secret key is lost or stolen starts a new feed, and *claims* there to succeed the old
+one. The old key may sign the claim, but a thief could do that too, so nobody is switched
+automatically. A claim is ``open`` until the *owner*, who runs the command, has ``accepted`` or
+``dismissed`` it.
+
+A ``Succession`` holds the most credible claims for one old id. Its ``tie`` says what that id is to
+the owner: their ``own``, an ``earlier`` one from which they have moved, ``blocked``, ``muted`` or
+any ``other``. The methods ``social.moves`` and ``social.answerMove`` do the work.
+"""
 
 from collections.abc import Iterator
 from typing import Literal
@@ -33,24 +43,27 @@ async def _list(session: Session, who: str | None) -> None:
     """List who claims to be the new identity of somebody you know, or the claims around one id."""
     out = session.out
     async with session.client() as client:
-        feed, names = who and await resolve_id(client, who, FEED), Names(client)
-        found = await api.ListMoves(feed or None).call(client)
-        claims = [claim for each in found for claim in each.claims]
+        only_feed = who and await resolve_id(client, who, FEED)
+        names = Names(client)
+        moves = await api.ListMoves(only_feed or None).call(client)
+        claims = [claim for move in moves for claim in move.claims]
         await names.learn(feed for claim in claims for feed in (claim.new, *claim.accepted_by))
-        await names.learn(each.old for each in found)
-        for each in found:
-            out.value(each, "\n".join(_lines(each, names)))
+        await names.learn(move.old for move in moves)
+        for move in moves:
+            out.value(move, "\n".join(_move_lines(move, names)))
         out.flush()
-        if not found:
+        awaits_answer = any(
+            claim.state == "open" and move.tie == "other" for move in moves for claim in move.claims
+        )
+        if not moves:
             out.info(_("There are no claims."))
-        elif any(
-            claim.state == "open" and each.tie == "other" for each in found for claim in each.claims
-        ):
+        elif awaits_answer:
             out.info(_("Ask the person in another way. Then: lichen moves accept OLD NEW"))
         await warn_if_incomplete(out, client)
 
 
-def _lines(move: Succession, names: Names) -> Iterator[str]:
+def _move_lines(move: Succession, names: Names) -> Iterator[str]:
+    """Yield the lines for one old id: its name, and each claim to succeed it."""
     tie = {
         "own": _("you"),
         "earlier": _("your earlier identity"),
@@ -60,12 +73,14 @@ def _lines(move: Succession, names: Names) -> Iterator[str]:
     yield f"{names.name(move.old)}  {tie}".rstrip()
     for claim in move.claims:
         yield f"  → {names.name(claim.new)}  {claim.new}"
-        yield from (f"    {line}" for line in _details(move, claim, names))
+        yield from (f"    {line}" for line in _claim_lines(move, claim, names))
     if more := move.count - len(move.claims):
         yield "  " + _("and {count} more").format(count=more)
 
 
-def _details(move: Succession, claim: MoveClaim, names: Names) -> Iterator[str]:
+def _claim_lines(move: Succession, claim: MoveClaim, names: Names) -> Iterator[str]:
+    """Yield the lines below a claim: the owner's answer, and what speaks for the claim."""
+    # This is the owner's own move, so there is nothing to warn of.
     if move.tie == "earlier" and claim.state == "accepted":
         return
     if claim.state != "open":
@@ -84,43 +99,47 @@ def _details(move: Succession, claim: MoveClaim, names: Names) -> Iterator[str]:
 
 
 def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) -> click.Command:
+    """Build the subcommand that gives one answer. ``summary`` is its help text."""
+
     @click.argument("old")
     @click.argument("new")
     @dry_run_option
     async def run(session: Session, old: str, new: str, is_dry_run: bool) -> None:
         out = session.out
         async with session.client() as client:
-            old, new = [await resolve_id(client, each, FEED) for each in (old, new)]
-            done = await api.AnswerMove(old, new, answer, is_dry_run).call(client)
+            old, new = [await resolve_id(client, typed, FEED) for typed in (old, new)]
+            outcome = await api.AnswerMove(old, new, answer, is_dry_run).call(client)
             names = Names(client)
             await names.learn([old, new])
-        if not done.contents:
-            out.value(done, _("Nothing to change; nothing was published."))
+        if not outcome.contents:
+            out.value(outcome, _("Nothing to change; nothing was published."))
         elif is_dry_run:
-            out.value(done, "\n".join(map(encode_compact, done.contents)))
+            out.value(outcome, "\n".join(map(encode_compact, outcome.contents)))
             out.info(_("Nothing was published."))
         else:
             readers = (
-                _("Everybody can see this.") if done.is_public else _("Readable by you alone.")
+                _("Everybody can see this.") if outcome.is_public else _("Readable by you alone.")
             )
-            what = {
+            confirmation = {
                 "accept": _("You now follow {new} instead of {old}."),
                 "dismiss": _("You dismissed the claim that {old} has moved to {new}."),
                 "undo": _("You took back your answer to the claim that {old} has moved to {new}."),
             }[answer].format(old=names.name(old), new=names.name(new))
-            out.value(done, f"{what}\n{readers}")
+            out.value(outcome, f"{confirmation}\n{readers}")
             if answer == "accept":
-                block = f"lichen block {'' if done.is_public else '--private '}{old}"
-                out.info(f"{_('Block the old identity if it was stolen.')} {block}")
+                block_command = f"lichen block {'' if outcome.is_public else '--private '}{old}"
+                out.info(f"{_('Block the old identity if it was stolen.')} {block_command}")
                 out.info(
                     _(
                         "The old key still reads any groups, accounts and repositories that you "
                         "share, so start new ones. Ask the others to accept the move too."
                     )
                 )
-        if done.readable_circles:
+        # These are private circles whose members the owner admits and removes. Only a removal for
+        # good changes a circle's key, so that the old identity can read no more.
+        if outcome.readable_circles:
             out.warning(_("The old key can still read these circles, whose steward you are:"))
-        for circle in done.readable_circles:
+        for circle in outcome.readable_circles:
             out.warning(f"  lichen circle remove {circle[:9]} {old} --for-good")
 
     run.__doc__ = summary

@@ -1,4 +1,9 @@
-"""``name`` and ``names``: give and list the names of people, messages and files."""
+"""``name`` and ``names``: give and list the names of people, messages and files.
+
+Scuttlebutt has no registry of names. Anybody can publish a name for any id, which is called the
+name's *subject*, and each reader's peer chooses which one to show. A private name is encrypted to
+the user alone. *Things* are the subjects that are no people: messages and files (blobs).
+"""
 
 from typing import TYPE_CHECKING
 
@@ -65,14 +70,16 @@ async def name_command(
         raise usage_error(
             _("Give either a name or --remove."), _("To name yourself: lichen name me NAME")
         )
-    words = [*(["--private"] if is_private else []), who, "--remove" if name is None else name]
-    with offer_retry(session, "name", *words, is_dry_run=is_dry_run):
+    retry_arguments = ["--private"] if is_private else []
+    retry_arguments += [who, "--remove" if name is None else name]
+    with offer_retry(session, "name", *retry_arguments, is_dry_run=is_dry_run):
         async with session.client() as client:
-            subject = await _subject(client, who)
+            subject = await _resolve_subject(client, who)
             request: Request[Published]
             if is_private:
                 request = api.SetPrivateName(subject, name, is_dry_run)
             elif name is None:
+                # ``SetName`` needs a name. ``SetProfile`` with None removes the published one.
                 request = api.SetProfile(subject, None, dry_run=is_dry_run)
             else:
                 request = api.SetName(subject, name, dry_run=is_dry_run)
@@ -96,24 +103,26 @@ async def names_command(session: Session, who: str) -> int:
     With --json, the output is one object, as returned by social.namesOf. Exit code 4: no name.
     """
     async with session.client() as client:
-        answer = await api.NamesOf(await _subject(client, who)).call(client)
-        found = answer.names
+        answer = await api.NamesOf(await _resolve_subject(client, who)).call(client)
+        used_names = answer.names
         names = Names(client)
-        await names.learn([*answer.lookalikes, *(feed for each in found for feed in each.by)])
+        users = (feed for used in used_names for feed in used.by)
+        await names.learn([*answer.lookalikes, *users])
     if session.out.is_json:
         session.out.line_of_json(answer)
     else:
-        for each in found:
-            session.out.text(f"{safe_line(each.name)}: {_users(each, names)}")
-        for twin in answer.lookalikes:
-            words = _("Another identity has almost the same name: {name}")
-            session.out.info(words.format(name=names.name(twin)))
-        if not found:
+        for used in used_names:
+            session.out.text(f"{safe_line(used.name)}: {_describe_users(used, names)}")
+        for lookalike in answer.lookalikes:
+            note = _("Another identity has almost the same name: {name}")
+            session.out.info(note.format(name=names.name(lookalike)))
+        if not used_names:
             session.out.info(_("Nobody has given a name yet."))
-    return Exit.DONE if found else Exit.NOT_FOUND
+    return Exit.DONE if used_names else Exit.NOT_FOUND
 
 
-def _users(name: api.UsedName, names: Names) -> str:
+def _describe_users(name: api.UsedName, names: Names) -> str:
+    """Say who uses a name. ``name.by`` is only a sample of its ``count`` users."""
     if name.source == "private":
         return _("Only you can see this name.")
     users = [*map(names.name, name.by)]
@@ -122,9 +131,14 @@ def _users(name: api.UsedName, names: Names) -> str:
     return _("used by {people}").format(people=", ".join(users))
 
 
-async def _subject(client: "Client", text: str) -> str:
-    """Return the id that a text means, preferring people to things. Raises ApiError."""
+async def _resolve_subject(client: "Client", text: str) -> str:
+    """Return the id that a typed id, id prefix or name means.
+
+    The names of messages and files are tried only if no person and no id matches. Raises ApiError
+    if nothing matches, or several ids do.
+    """
     typed = clean_pasted(text)
+    # ``resolve_id`` knows only the ids of feeds and messages.
     if is_blob_id(typed):
         return typed
     try:
@@ -133,7 +147,7 @@ async def _subject(client: "Client", text: str) -> str:
         if error.slug != Exit.NOT_FOUND.slug:
             raise
         things = await api.ThingsByName(typed).call(client)
-        ids = [each.id for each in things[:THINGS_SHOWN_MAX]]
+        ids = [thing.id for thing in things[:THINGS_SHOWN_MAX]]
         if not ids:
             raise
     if len(ids) > 1:

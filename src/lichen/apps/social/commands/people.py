@@ -1,4 +1,9 @@
-"""``people``, ``follow``, ``unfollow`` and ``block``."""
+"""The commands ``people``, ``follow``, ``unfollow`` and ``block``.
+
+Each calls a method of the peer, mostly a ``social.`` one. A follow or a plain block is a public
+message. A private block is encrypted, so the public can go on seeing an earlier follow. The
+docstrings of the commands are their help texts.
+"""
 
 import click
 
@@ -31,7 +36,10 @@ LIMIT_DEFAULT = 50
 
 
 class _ModerationBlock(Request[Published]):
-    """A block that is private or has a reason. The moderation app answers it."""
+    """A block that is private or has a reason, neither of which ``social.block`` can do.
+
+    The moderation app answers it. It is declared again here, since no app imports another.
+    """
 
     METHOD = "moderation.block"
     id: str
@@ -48,7 +56,9 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 
     Everybody can see whom you follow. If you already follow them, nothing is published.
     """
-    await _relate(session, api.Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
+    await _change_relation(
+        session, api.Follow, who, is_dry_run, _("Next: lichen peers, lichen log")
+    )
     await note_if_public_network_is_off(session)
 
 
@@ -61,7 +71,7 @@ async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None
     If you follow them and block them privately, the block stays. If you only block them, the block
     ends, as with unblock.
     """
-    await _relate(session, api.Unfollow, who, is_dry_run, "")
+    await _change_relation(session, api.Unfollow, who, is_dry_run, "")
 
 
 @command(
@@ -96,7 +106,9 @@ async def block_command(
     They cannot connect to you, unless the block is private and you share a circle. If a block
     harms a circle or cuts off other people, you are warned and, in a terminal, asked first.
     """
+    # A private block alone harms no circle and cuts nobody off, so it needs no warning.
     if remove or not private:
+        # With ``--remove``, ``block_and_remove`` asks by itself, after its own preview.
         asks = not (yes or remove or is_dry_run)
         await warn_of_block(session, who, is_public=not private, removes=remove, asks=asks)
     if remove:
@@ -114,16 +126,23 @@ async def block_command(
         answer = await session.ask(request, id=FEED)
         report_published(session.out, answer, "")
         return
-    await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
+    await _change_relation(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
 
 
-async def _relate(
+async def _change_relation(
     session: Session, request: type[api.ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
+    """Publish a follow, an unfollow or a public block of ``who``, a typed name or id.
+
+    ``next_step`` is a hint to print once a message is published.
+    """
+    # With ``PERSON``, the name of somebody whose move to a new identity was accepted means the new
+    # key. An unfollow or a block may be meant for the old key, so ``FEED`` does not choose.
     kind = PERSON if request is api.Follow else FEED
     with offer_retry(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
         answer = await session.ask(request(who, dry_run=is_dry_run), id=kind)
     report_published(session.out, answer, next_step)
+    # ``block`` is set after an unfollow of somebody who was blocked.
     if answer.block == "kept":
         session.out.info(_("Your private block stays. To end it: lichen unblock ID"))
     elif answer.block == "ended":
@@ -174,9 +193,11 @@ async def people_command(
             session.out.line_of_json(page)
         else:
             names = Names(client)
-            await names.learn(ref for each in page.people for ref in (each.id, *each.introduced_by))
+            await names.learn(
+                ref for person in page.people for ref in (person.id, *person.introduced_by)
+            )
             for person in page.people:
-                session.out.text(_render(person, names))
+                session.out.text(_person_line(person, names))
             if page.before is not None:
                 session.out.info(_("For more, add: --before {number}").format(number=page.before))
             elif not page.people:
@@ -185,20 +206,22 @@ async def people_command(
     return Exit.DONE if page.people else Exit.NOT_FOUND
 
 
-def _render(person: api.ListedPerson, names: Names) -> str:
+def _person_line(person: api.ListedPerson, names: Names) -> str:
+    """Return a person's line in a list: their name, and the first remark that applies."""
     line = names.name(person.id)
     if person.looks_like:
         line = f"{line} ({_('look-alike')})"
+    # Only the list ``kept`` has sizes.
     if person.message_bytes:
         messages = WORDS.size(person.message_bytes)
         files = WORDS.size(person.file_bytes or 0)
-        words = _("{name}: {messages} of messages, {files} of files")
-        return words.format(name=line, messages=messages, files=files)
+        template = _("{name}: {messages} of messages, {files} of files")
+        return template.format(name=line, messages=messages, files=files)
     if person.is_blocked_privately:
         return _("{name}, blocked privately").format(name=line)
     if person.theirs == "follows":
         return _("{name}, follows you").format(name=line)
     if person.introduced_by:
-        who = ", ".join(map(names.name, person.introduced_by))
-        return _("{name}, followed by {people}").format(name=line, people=who)
+        introducers = ", ".join(map(names.name, person.introduced_by))
+        return _("{name}, followed by {people}").format(name=line, people=introducers)
     return line

@@ -1,4 +1,16 @@
-"""``post``, ``reply``, ``edit``, ``delete``, ``like``, ``react`` and ``history``."""
+"""``post``, ``reply``, ``edit``, ``delete``, ``like``, ``react`` and ``history``.
+
+Each command calls ``social.`` methods of the peer. Private posts are written by
+``appkit.commands.private_posts``, for a *conversation* of a few people or for a *group* with a
+shared key. An edit or a deletion is a further message, since a signed one cannot be changed.
+
+A reply names the first message of its thread, the *root*. With ``--fork``, a reply to a reply
+starts a *side thread*, whose root is the answered message.
+
+``read_text`` gathers the text and its files, and ``publish_text`` sends them. ``offer_retry`` adds
+the command to an error, so that a typed text is not lost. The docstrings of the commands are their
+help texts.
+"""
 
 from functools import partial
 from pathlib import Path
@@ -18,8 +30,10 @@ from lichen.sdk.cli import (
     command,
 )
 
-REVISES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
-POSTS = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+REVISING_EXITS = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
+"""The exit codes in the help of the commands that edit, delete or react to a message."""
+POSTING_EXITS = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+"""The exit codes in the help of ``post`` and ``reply``."""
 
 _message_option = click.option(
     "--message",
@@ -44,14 +58,14 @@ _as_written_option = click.option(
 _undo_option = click.option("--undo", "is_undo", is_flag=True, help=_("Take back your reaction."))
 
 
-def _given_text(text: str, paragraphs: tuple[str, ...]) -> str:
+def _text_or_paragraphs(text: str, paragraphs: tuple[str, ...]) -> str:
     """Return the text of the argument or of ``--message``. Raises ApiError if both have one."""
     if text and paragraphs:
         raise cli.usage_error(_("Give either TEXT or --message."))
     return text or "\n\n".join(filter(None, paragraphs))
 
 
-def _option_words(
+def _shared_retry_options(
     warning: str | None, channel: str | None, *, is_fork: bool, is_as_written: bool
 ) -> list[str]:
     """Return the options that ``post`` and ``reply`` share, for the command to retry."""
@@ -76,7 +90,7 @@ def _option_words(
         'lichen post --group family "Supper at eight"',
         'lichen post --attach oven.jpg --describe "A clay oven" "It is dry"',
     ),
-    exits=POSTS,
+    exits=POSTING_EXITS,
 )
 @click.argument("text", default="")
 @_message_option
@@ -142,22 +156,23 @@ async def post_command(
     With --attach, the text ends with the files. Pictures are made small, and location and camera
     data are removed; other files stay as they are, up to 5 MB.
     """
-    text = _given_text(text, paragraphs)
+    text = _text_or_paragraphs(text, paragraphs)
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
-    if (people or group is not None) and channel is not None:
+    is_private = bool(people) or group is not None
+    if is_private and channel is not None:
         raise cli.usage_error(_("A private message has no --channel."))
     if group is not None and people:
         raise cli.usage_error(_("--group and --to cannot be combined."))
-    if is_fork and (root is None or people or group is not None):
+    if is_fork and (root is None or is_private):
         raise cli.usage_error(_("--fork needs --root, and works for public replies only."))
-    words = [
+    retry_options = [
         *(["--root", root] if root is not None else []),
-        *_option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written),
-        *(word for each in people for word in ("--to", each)),
+        *_shared_retry_options(warning, channel, is_fork=is_fork, is_as_written=is_as_written),
+        *(argument for person in people for argument in ("--to", person)),
         *(["--group", group] if group is not None else []),
     ]
-    with typed.offer_retry(session, "post", *words):
-        if people or group is not None:
+    with typed.offer_retry(session, "post", *retry_options):
+        if is_private:
             from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
 
             if group is None:
@@ -170,10 +185,10 @@ async def post_command(
                 )
             return
         async with session.client() as client:
-            key = None if root is None else await cli.resolve_id(client, root, cli.MESSAGE)
+            root_id = None if root is None else await cli.resolve_id(client, root, cli.MESSAGE)
             request = PublishPost(
                 typed.text,
-                key,
+                root_id,
                 fork=is_fork,
                 channel=channel,
                 content_warning=warning or "",
@@ -191,7 +206,7 @@ async def post_command(
         'lichen reply %Kwa6Ey -m "I agree." -m "Shall I bring straw?"',
         "lichen reply %Kwa6Ey - < letter.md",
     ),
-    exits=POSTS,
+    exits=POSTING_EXITS,
 )
 @click.argument("message")
 @click.argument("text", default="")
@@ -228,23 +243,27 @@ async def reply_command(
     A reply in a private conversation, group or circle is encrypted for its members. Any other is
     public. Mentions and attachments work as in lichen post.
     """
-    text = _given_text(text, paragraphs)
+    text = _text_or_paragraphs(text, paragraphs)
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
-    words = _option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written)
-    with typed.offer_retry(session, "reply", message, *words):
-        found = await session.ask(Locate(message, private=True), id=cli.MESSAGE)
-        if found.is_blocked:
+    retry_options = _shared_retry_options(
+        warning, channel, is_fork=is_fork, is_as_written=is_as_written
+    )
+    with typed.offer_retry(session, "reply", message, *retry_options):
+        # The answered message decides who can read the reply. ``private=True`` lets the peer
+        # decrypt it to learn its readers.
+        location = await session.ask(Locate(message, private=True), id=cli.MESSAGE)
+        if location.is_blocked:
             session.out.warning(_("You block the author of this message."))
-        if found.is_private:
+        if location.is_private:
             if is_fork or channel is not None:
                 raise cli.usage_error(_("A private reply has no --fork and no --channel."))
-            await _reply_privately(session, found, typed, warning or "", is_as_written)
+            await _reply_privately(session, location, typed, warning or "", is_as_written)
             return
         request = PublishPost(
             typed.text,
-            found.key,
+            location.key,
             fork=is_fork,
-            answers=found.key,
+            answers=location.key,
             channel=channel,
             content_warning=warning or "",
             as_written=is_as_written,
@@ -256,23 +275,25 @@ async def reply_command(
 
 
 async def _reply_privately(
-    session: Session, found: Location, typed: TypedText, warning: str, is_as_written: bool
+    session: Session, location: Location, typed: TypedText, warning: str, is_as_written: bool
 ) -> None:
+    """Publish a reply for the readers of a private message, and quote it if it is a post."""
     from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
 
-    # What the chat does not show, such as an account, has no thread and cannot be quoted.
-    key, root = (found.key, found.root) if found.post else (None, None)
-    if found.group:
-        write = partial(private_posts.write_to_group, session, found.group, typed, root)
+    # What the chat does not show, such as a market account, has no thread and cannot be quoted.
+    quoted_id = location.key if location.post else None
+    root_id = location.root if location.post else None
+    if location.group:
+        write = partial(private_posts.write_to_group, session, location.group, typed, root_id)
     else:
-        write = partial(private_posts.write_to_people, session, found.people, typed, key)
-    await write(warning=warning, is_as_written=is_as_written, quote=key)
+        write = partial(private_posts.write_to_people, session, location.people, typed, quoted_id)
+    await write(warning=warning, is_as_written=is_as_written, quote=quoted_id)
 
 
 @command(
     "edit",
     examples=('lichen edit %Kwa6Ey "See you at nine"', "lichen edit %Kwa6Ey - < letter.md"),
-    exits=REVISES,
+    exits=REVISING_EXITS,
 )
 @click.argument("message", metavar="ID")
 @click.argument("text", default="")
@@ -295,7 +316,7 @@ async def edit_command(
     Everybody can read the earlier texts of a public post with lichen history. The edit of a private
     post is encrypted to its readers.
     """
-    text = _given_text(text, paragraphs)
+    text = _text_or_paragraphs(text, paragraphs)
     typed = read_text(text, encoding, mentions, is_dry_run=is_dry_run)
     async with session.client() as client:
         request = Edit(await cli.resolve_id(client, message, cli.MESSAGE), typed.text)
@@ -303,7 +324,7 @@ async def edit_command(
     cli.report_published(session.out, answer, _("Other apps may still show the original."))
 
 
-@command("delete", examples=("lichen delete %Kwa6Ey",), exits=REVISES)
+@command("delete", examples=("lichen delete %Kwa6Ey",), exits=REVISING_EXITS)
 @click.argument("message", metavar="ID")
 @cli.dry_run_option
 async def delete_command(session: Session, message: str, is_dry_run: bool) -> None:
@@ -315,14 +336,17 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     """
     answer = await session.ask(Delete(message, dry_run=is_dry_run), id=cli.MESSAGE)
     value = answer.message and answer.message["value"]
+    # An encrypted content is a string. A dry run has no message.
     is_private = isinstance(value, dict) and isinstance(value.get("content"), str)
-    words = (
+    caveat = (
         _("Other apps keep showing the text.") if is_private else _("Other apps may still show it.")
     )
-    cli.report_published(session.out, answer, words)
+    cli.report_published(session.out, answer, caveat)
 
 
-@command("like", examples=("lichen like %Kwa6Ey", "lichen like %Kwa6Ey --undo"), exits=REVISES)
+@command(
+    "like", examples=("lichen like %Kwa6Ey", "lichen like %Kwa6Ey --undo"), exits=REVISING_EXITS
+)
 @click.argument("message")
 @_undo_option
 @cli.dry_run_option
@@ -332,10 +356,12 @@ async def like_command(session: Session, message: str, is_undo: bool, is_dry_run
     A reaction to a private message is encrypted to its readers. Any other is public.
     """
     async with session.client() as client:
-        key = await cli.resolve_id(client, message, cli.MESSAGE)
+        message_id = await cli.resolve_id(client, message, cli.MESSAGE)
         if not is_undo:
-            await Locate(key, private=True).call(client)  # a missing message may be private
-        request = React(key, int(not is_undo), allow_private=True, dry_run=is_dry_run)
+            # This fails for a message that is not stored here. It may be private, and the like
+            # would then name it in public.
+            await Locate(message_id, private=True).call(client)
+        request = React(message_id, int(not is_undo), allow_private=True, dry_run=is_dry_run)
         answer = await request.call(client)
     cli.report_published(session.out, answer, "")
 
@@ -343,7 +369,7 @@ async def like_command(session: Session, message: str, is_undo: bool, is_dry_run
 @command(
     "react",
     examples=("lichen react %Kwa6Ey", "lichen react %Kwa6Ey 🌱", "lichen react %Kwa6Ey --undo"),
-    exits=REVISES,
+    exits=REVISING_EXITS,
 )
 @click.argument("message", metavar="ID")
 @click.argument("expression", metavar="[EMOJI]", default="")
@@ -369,14 +395,15 @@ async def history_command(session: Session, since: Since, message: str) -> None:
     from lichen.cli.rendering import render_text  # noqa: PLC0415 (a post does not need it)
 
     async with session.client() as client:
-        key, version = await cli.resolve_id(client, message, cli.MESSAGE), None
+        post_id = await cli.resolve_id(client, message, cli.MESSAGE)
+        version = None  # stays None if the stream is empty
         names = cli.Names(client)
-        async for version in History(key).stream(client):
+        async for version in History(post_id).stream(client):
             if not since.includes(version.timestamp):
                 continue
             time = cli.local_time(version.timestamp)
-            by = version.key
-            head = f"{time}  {_('original') if by == key else _('edited')}  {cli.short_id(by)}"
+            label = _("original") if version.key == post_id else _("edited")
+            head = f"{time}  {label}  {cli.short_id(version.key)}"
             text = await render_text(version.text, names)
             session.out.value(version, f"{head}\n{text}\n")
         await cli.warn_if_incomplete(session.out, client)

@@ -1,4 +1,8 @@
-"""Tells somebody who publishes from a terminal that their browser will not show it."""
+"""Tells somebody who posts or follows from a terminal that their browser hides public posts.
+
+The setting "Public network" hides the public pages of the web app. Commands publish either way, so
+without this note a post would seem to be lost.
+"""
 
 from contextlib import suppress
 
@@ -8,7 +12,11 @@ from lichen.sdk.cli import Session, _
 
 
 async def note_if_public_network_is_off(session: Session) -> None:
-    """Name the switch, unless the output is for a script."""
+    """Say where to turn the setting on, if it is off.
+
+    Prints nothing with ``--json``, or if standard error is no terminal: that output is for a
+    script.
+    """
     if session.out.is_json or not session.out.is_error_tty:
         return
     with suppress(ApiError):  # a running peer of an earlier release lacks the method

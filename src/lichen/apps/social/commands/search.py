@@ -1,4 +1,8 @@
-"""``search``: full-text search."""
+"""``search``: sends a query to the method ``social.search``, and prints a page of its results.
+
+The peer parses the query, searches and makes the excerpts. Texts from messages are untrusted, so
+``safe_line`` or ``safe_block`` removes their control characters.
+"""
 
 import datetime as dt
 
@@ -53,24 +57,26 @@ async def search_command(
 
     With --json, the output is one object, as returned by social.search. Exit code 4: no results.
     """
-    question = " ".join(words)
+    query = " ".join(words)
+    # The method has no such argument, so ``--since`` becomes an operator of the query.
     if since.ms:
-        question = f"after:{moment_at(since.ms / 1000, dt.UTC).isoformat()} {question}"
+        query = f"after:{moment_at(since.ms / 1000, dt.UTC).isoformat()} {query}"
     async with session.client() as client:
-        page = await Search(question, limit, after or "").call(client)
+        page = await Search(query, limit, after or "").call(client)
         if session.out.is_json:
             session.out.line_of_json(page)
         else:
             names = Names(client)
             await names.learn(ref for hit in page.found for ref in feeds_to_name(hit.message))
             for hit in page.found:
-                session.out.text(_render(hit, names, session.out))
+                session.out.text(_render_hit(hit, names, session.out))
             _print_notes(session.out, page)
     return Exit.DONE if page.found else Exit.NOT_FOUND
 
 
-def _render(hit: SearchHit, names: Names, out: Output) -> str:
+def _render_hit(hit: SearchHit, names: Names, out: Output) -> str:
     """Return one result, with the search terms in bold."""
+    # ``care`` is the message's content warning, which is shown instead of the excerpt.
     if hit.care:
         text = _("Content warning: {warning}").format(warning=safe_line(hit.care, 200))
     else:
@@ -82,12 +88,14 @@ def _render(hit: SearchHit, names: Names, out: Output) -> str:
 
 
 def _print_notes(out: Output, page: SearchPage) -> None:
+    """Print the peer's remarks, how much of the log is indexed, and how to get more."""
     for phrase in filter(None, map(parse_phrase, page.notes)):
         out.info(WORDS.translate(phrase))
     if page.folded < page.total:
-        words = _("Searched so far: {folded} of {total} messages. The rest is being indexed.")
-        out.info(words.format(folded=WORDS.number(page.folded), total=WORDS.number(page.total)))
+        template = _("Searched so far: {folded} of {total} messages. The rest is being indexed.")
+        out.info(template.format(folded=WORDS.number(page.folded), total=WORDS.number(page.total)))
     if page.after:
         out.info(_("For more, add: --after {cursor}").format(cursor=page.after))
+    # With ``has_private``, a remark above has said that private messages match.
     elif not page.found and not page.has_private:
         out.info(_("No results."))

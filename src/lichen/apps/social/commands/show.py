@@ -1,4 +1,9 @@
-"""``show``: a message or a person, whatever its kind."""
+"""``show``: displays whatever an id or name refers to, so that the user need not know its kind.
+
+A person, a public thread and a private message are printed here. For a message type that another
+app displays better, that app's command is run instead. The method ``social.locate`` tells a
+message's type and readers.
+"""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -26,7 +31,7 @@ SHOWN_BY = {
     "poll": "poll show",
     "pull-request": "git pr show",
 }
-"""The message types that have a command of their own."""
+"""Maps a message type to the command that shows it, which takes the id as its last argument."""
 
 
 @command(
@@ -43,45 +48,53 @@ def show_command(session: Session, since: Since, what: str, hidden: bool) -> int
     The id of a circle, question, gathering, article, offer, account, issue or pull request is shown
     as by its own command, such as lichen poll show.
     """
-    words = asyncio.run(_show(session, since, what, hidden))
-    return continue_with(*words) if words else Exit.DONE
+    # This function is not async, because the other command must start outside any event loop.
+    other_command = asyncio.run(_show(session, since, what, hidden))
+    return continue_with(*other_command) if other_command else Exit.DONE
 
 
 async def _show(session: Session, since: Since, what: str, hidden: bool) -> list[str]:
-    """Show something, or return the words of the command that does."""
+    """Show something and return an empty list, or return the command line that shows it."""
     async with session.client() as client:
         ref = await cli.resolve_id(client, what, cli.ANY)
         if is_feed_id(ref):
             await _show_person(session, client, ref)
             return []
-        found = await Locate(ref, private=True).call(client)
-        if found.is_blocked:
+        location = await Locate(ref, private=True).call(client)
+        if location.is_blocked:
             session.out.warning(_("You block the author of this message."))
-        if found.type == "circle":  # its founding, or an entry of its minutes
-            return ["circle", "show", found.circle or ref]
-        if found.type in SHOWN_BY:
-            return [*SHOWN_BY[found.type].split(), ref]
-        if found.is_private:
-            await _show_private(session, client, found)
+        # The type is that of a circle's first message, and of the later entries of its steward's
+        # record. Those name the circle, whereas the first message's own id is the circle's.
+        if location.type == "circle":
+            return ["circle", "show", location.circle or ref]
+        if location.type in SHOWN_BY:
+            return [*SHOWN_BY[location.type].split(), ref]
+        if location.is_private:
+            await _show_private(session, client, location)
         else:
             await show_thread(session.out, client, Thread(ref, hidden), since)
     return []
 
 
 async def _show_person(session: Session, client: "Client", feed: str) -> None:
-    out, name = session.out, await GetName(feed).call(client)
+    out = session.out
+    name = await GetName(feed).call(client)
     text = f"{out.style(cli.safe_line(name), 'bold')}\n{feed}" if name else feed
     out.value({"id": feed, "name": name}, text)
     point_to(session, "log", "--author", feed)
 
 
-async def _show_private(session: Session, client: "Client", found: Location) -> None:
-    text = f"{_('private')}  {cli.safe_line(found.type, 40)}  {cli.short_id(found.key)}"
-    if found.post:
-        post = msgspec.convert(found.post, DecryptedPost)
-        text = await render_post(post, Names(client, found.key), session.out)
-    session.out.value(found, text)
-    if found.group:
-        point_to(session, "group", "show", found.group, *([found.root] if found.post else []))
+async def _show_private(session: Session, client: "Client", location: Location) -> None:
+    """Print one private message, and the command that shows its group or conversation."""
+    text = f"{_('private')}  {cli.safe_line(location.type, 40)}  {cli.short_id(location.key)}"
+    # Without ``post``, the message is no post or its author is blocked, so only its type is shown.
+    if location.post:
+        post = msgspec.convert(location.post, DecryptedPost)
+        text = await render_post(post, Names(client, location.key), session.out)
+    session.out.value(location, text)
+    if location.group:
+        point_to(
+            session, "group", "show", location.group, *([location.root] if location.post else [])
+        )
     else:
-        point_to(session, "private", *found.people)
+        point_to(session, "private", *location.people)

@@ -1,4 +1,12 @@
-"""``home``, ``channels`` and ``thread``."""
+"""The commands ``home``, ``channels`` and ``thread``, which list public threads and topics.
+
+*Home* has the threads of the people whom the user follows, of those whom they follow, and of the
+subscribed *channels*, which are topics such as ``#bread``. A message is *hidden* if the user blocks
+or mutes its author, or for a similar ``Cause``. The peer chooses and orders everything.
+
+``out.value`` prints its first argument with ``--json``, and else its second. The docstrings of the
+commands are their help texts.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -37,10 +45,14 @@ class _ThreadItem(msgspec.Struct, frozen=True, rename="camel"):
     """An item of ``social.thread``: a message, or the place of a missing or hidden one."""
 
     key: str
+    """The id of the message."""
     value: dict[str, Json] = msgspec.field(default_factory=dict)
+    """The signed message; empty if it is missing or hidden."""
     is_missing: bool = False
     hidden: Cause | None = None
     title: str = ""
+    """A title that the author gave the thread's first message in a later one, as for a gathering.
+    """
 
 
 @command(
@@ -64,13 +76,15 @@ async def home_command(
     out = session.out
     request = Home(show or ALL, hidden, limit, before, since.ms)
     async with session.client() as client:
-        page, names = await request.call(client), Names(client)
-        own = msgspec.convert(await client.call("whoami"), _Identity).id
-        for each in page.threads:
-            out.value(each, out.style(await _reason_line(each, names, own), "dim"))
-            if not out.is_json and each.root:
-                await show_messages(out, names, [each.root])
-        _end(out, page.older_before, is_empty=not page.threads)
+        page = await request.call(client)
+        names = Names(client)
+        own_id = msgspec.convert(await client.call("whoami"), _Identity).id
+        for thread in page.threads:
+            out.value(thread, out.style(await _reason_line(thread, names, own_id), "dim"))
+            # With --json, the object above already has the first message.
+            if not out.is_json and thread.root:
+                await show_messages(out, names, [thread.root])
+        _print_list_end(out, page.older_before, is_empty=not page.threads)
         await cli.warn_if_incomplete(out, client)
 
 
@@ -95,12 +109,13 @@ async def channels_command(
         return
     async with session.client() as client:
         page = await ListChannels(before).call(client)
-        found = [*page.subscribed, *page.others]
-        for each in found:
-            posts = "99+" if each.posts > 99 else each.posts
-            state = "  " + _("subscribed") if each.is_subscribed else ""
-            session.out.value(each, f"{posts:>4}  #{cli.safe_line(each.name)}{state}")
-        _end(session.out, page.older_before, is_empty=not found)
+        channels = [*page.subscribed, *page.others]
+        for channel in channels:
+            # The peer stops counting at 100.
+            posts = "99+" if channel.posts > 99 else channel.posts
+            state = "  " + _("subscribed") if channel.is_subscribed else ""
+            session.out.value(channel, f"{posts:>4}  #{cli.safe_line(channel.name)}{state}")
+        _print_list_end(session.out, page.older_before, is_empty=not channels)
         await cli.warn_if_incomplete(session.out, client)
 
 
@@ -123,7 +138,10 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
 
 
 async def show_thread(out: Output, client: "Client", request: Thread, since: Since) -> None:
-    """Print a public thread. Raises ApiError."""
+    """Print a public thread, with a line for each missing or hidden message.
+
+    ``lichen show`` uses this too. Raises ApiError.
+    """
     names = Names(client)
     async for item in request.stream(client):
         if not since.includes(written_ms(item)):
@@ -138,6 +156,7 @@ async def show_thread(out: Output, client: "Client", request: Thread, since: Sin
             out.value(item, INDENT + gap + "\n")
         else:
             content = parsed.value.get("content")
+            # The renderer looks for a title in the content. JSON keeps the message as it was sent.
             if parsed.title and isinstance(content, dict) and not out.is_json:
                 item["value"] = {**parsed.value, "content": {**content, "title": parsed.title}}
             await show_messages(out, names, [item])
@@ -145,19 +164,24 @@ async def show_thread(out: Output, client: "Client", request: Thread, since: Sin
 
 
 async def _cause_line(cause: Cause, names: Names) -> str:
-    return cause.sentence(WORDS).format(people=await _named(cause.named, names))
+    """Return the sentence that says why something is hidden."""
+    return cause.sentence(WORDS).format(people=await _joined_names(cause.named, names))
 
 
-async def _named(feeds: tuple[str, ...], names: Names) -> str:
+async def _joined_names(feeds: tuple[str, ...], names: Names) -> str:
     await names.learn(feeds)
     return ", ".join(map(names.name, feeds))
 
 
-async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
+async def _reason_line(thread: HomeThread, names: Names, own_id: str) -> str:
+    """Return the line above a thread on Home: why it is listed, and its number of replies."""
     reason = thread.reason
     count = thread.replies
-    people, by = await _named(reason.feeds, names), await _named(reason.by, names)
-    parts = [reason.sentence(WORDS, own).format(people=people, by=by, channel=f"#{reason.channel}")]
+    people = await _joined_names(reason.feeds, names)
+    by = await _joined_names(reason.by, names)
+    parts = [
+        reason.sentence(WORDS, own_id).format(people=people, by=by, channel=f"#{reason.channel}")
+    ]
     if count:
         parts.append(WORDS.ngettext("{n} reply", "{n} replies", count).format(n=count))
     if thread.hidden:
@@ -167,7 +191,8 @@ async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
     return cli.safe_line(" · ".join(parts))
 
 
-def _end(out: Output, before: int | None, *, is_empty: bool) -> None:
+def _print_list_end(out: Output, before: int | None, *, is_empty: bool) -> None:
+    """Say how to get the next page, whose cursor is ``before``, or that the list is empty."""
     out.flush()
     if before:
         out.info(_("For older items add: --before {n}").format(n=before))

@@ -1,4 +1,9 @@
-"""Queries for channels and subscriptions."""
+"""Lists channels, the topics such as ``#bread``, for the page Channels and ``social.channels``.
+
+The view ``social_channels`` has the posts of each channel, ``social_channel_names`` the position in
+the log (``received_no``) of its newest post, and ``social_subscriptions`` who subscribes to it.
+``network`` says which people and words the *viewer*, for whom the list is made, hides.
+"""
 
 from collections.abc import Sequence
 
@@ -11,13 +16,16 @@ from lichen.people.records import Records
 from lichen.sdk import SocialNetwork, feed_mark
 
 PAGE_CHANNELS = 50
-"""The channels on one page; a few more if the last post is in several."""
+"""The channels read for one page; a few more if the last one's newest post is in several.
+
+The cursor is the position of a post, so it could not separate the channels that share that post.
+"""
 POSTS_COUNTED_MAX = 100
 """Posts are counted up to this number, then a list shows "99+"."""
 
 
 def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
-    """Return the channels to which somebody subscribes, by name."""
+    """Return the names of the channels to which somebody subscribes, sorted."""
     rows = store.views.read(
         "SELECT channel FROM social_subscriptions WHERE feed = ? AND is_subscribed ORDER BY 1",
         (feed_mark(feed),),
@@ -26,35 +34,45 @@ def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
 
 
 def list_channels(store: Records, network: SocialNetwork, before: int | None = None) -> Channels:
-    """Return the viewer's channels, and the others by their newest post."""
-    own = subscriptions_of(store, network.viewer)
+    """Return a page of channels: the viewer's by name, and the others by their newest post.
+
+    ``before`` is the previous page's ``older_before``. Only the first page has the viewer's
+    channels, and it has them even if they are muted or empty.
+    """
+    subscribed = subscriptions_of(store, network.viewer)
     rows = store.views.read(
         "SELECT channel, newest_no FROM social_channel_names WHERE newest_no < ?1"
         " AND newest_no >= ifnull((SELECT newest_no FROM social_channel_names WHERE newest_no < ?1"
         "  ORDER BY newest_no DESC LIMIT 1 OFFSET ?2), 0) ORDER BY newest_no DESC",
         (before or store.log.last_no + 1, PAGE_CHANNELS - 1),
     )
-    newest = dict(msgspec.convert(rows, list[tuple[str, int]]))
+    newest_nos = dict(msgspec.convert(rows, list[tuple[str, int]]))
     return Channels(
-        [] if before else _counted(store, network, own, True),
-        shown_channels(store, network, [name for name in newest if name not in own]),
-        min(newest.values()) if len(newest) >= PAGE_CHANNELS else None,
+        subscribed=[] if before else _with_counts(store, network, subscribed, is_subscribed=True),
+        others=shown_channels(
+            store, network, [name for name in newest_nos if name not in subscribed]
+        ),
+        older_before=min(newest_nos.values()) if len(newest_nos) >= PAGE_CHANNELS else None,
     )
 
 
 def shown_channels(store: Records, network: SocialNetwork, names: Sequence[str]) -> list[Channel]:
     """Return the channels that are not muted and have posts by people who are not hidden."""
+    # A channel is muted if a muted word would hide a message that has nothing but that channel.
     names = [name for name in names if not network.cause_of(None, {"channel": name})]
-    return [each for each in _counted(store, network, names, False) if each.posts]
+    channels = _with_counts(store, network, names, is_subscribed=False)
+    return [channel for channel in channels if channel.posts]
 
 
-def _counted(
-    store: Records, network: SocialNetwork, names: Sequence[str], is_own: bool
+def _with_counts(
+    store: Records, network: SocialNetwork, names: Sequence[str], *, is_subscribed: bool
 ) -> list[Channel]:
+    """Return the channels in this order, with the number of posts by people who are not hidden."""
     rows = store.views.read(
         "SELECT n.value, (SELECT count(*) FROM (SELECT 1 FROM social_channels"
         " WHERE channel = n.value AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?))"
         " FROM json_each(?) n ORDER BY n.key",
         (network.hidden_marked, POSTS_COUNTED_MAX, orjson.dumps(names).decode()),
     )
-    return [Channel(*row, is_own) for row in msgspec.convert(rows, list[tuple[str, int]])]
+    counts = msgspec.convert(rows, list[tuple[str, int]])
+    return [Channel(name, post_count, is_subscribed) for name, post_count in counts]

@@ -1,8 +1,13 @@
-"""A person's profile as one viewer sees it.
+"""A person's profile as one viewer sees it, for the profile page and the lists of people.
 
-Follows and blocks come from the contacts folded so far. Distance is counted in follows from the
-viewer: 0 is the viewer, 1 a follow, 2 a follow's follow. Friends follow each other. Counts cover
-only the feeds that this peer replicates.
+The *viewer* is the person for whom a page is made, and ``network`` has whom they follow, block and
+hide. *Friends* follow each other. *Nearest first* means the viewer, then their follows, then
+others. Counts cover only the feeds that this peer stores, as far as they are indexed.
+
+Two views are read. ``contacts`` has the latest public follow (``value`` 1) or block (-1) of each
+``source``, which is the *mark* of a feed (a short form of its id), for each ``target``, which is a
+full id. ``abouts`` has the latest name and description that each author has given a subject. A
+``received_no`` is a message's position in this peer's log.
 
 Disk usage has no view. A feed is measured on demand, and afterwards only its new messages.
 """
@@ -36,10 +41,11 @@ REPLIES_MAX = 15
 DESCRIPTION_CHARACTERS_MAX = 8_000
 """The maximum length of a description; no message can hold more."""
 RUN_BYTES = 1024 * 1024
-"""How much of a feed is read at once."""
+"""How much of a feed is read at once to measure it."""
 QUICK_MESSAGES_MAX = 1_500
 """The most messages that a profile measures automatically: a few milliseconds' work."""
-_blobs_in = re.compile(rb"&[A-Za-z0-9+/]{43}=\.sha256").findall
+_find_blob_ids = re.compile(rb"&[A-Za-z0-9+/]{43}=\.sha256").findall
+"""Finds the ids of files in the JSON text of messages. Those in encrypted ones are missed."""
 
 
 class OtherName(msgspec.Struct, frozen=True):
@@ -51,38 +57,41 @@ class OtherName(msgspec.Struct, frozen=True):
 
 
 class Some(msgspec.Struct, frozen=True):
-    """A number of feeds, and a sample of them, nearest first."""
+    """A number of people whom the viewer follows, and the first few of them by id."""
 
     count: int
     feeds: tuple[FeedId, ...] = ()
 
 
 class Profile(msgspec.Struct, frozen=True):
-    """A feed as the viewer sees it. ``face`` has the displayed name and its source.
-
-    ``follows`` and ``followers`` count the known contacts. ``in_common`` are friends of both, and
-    ``blocked_by`` are blockers whom the viewer follows; both are empty for the viewer.
-    ``message_count`` is the number of stored messages.
-    """
+    """A feed as the viewer sees it. The fields are keys of the page's JSON form."""
 
     feed: FeedId
     face: Face
+    """The displayed name and picture, and the source of that name."""
     petname: str | None
+    """The public name that the viewer has given the feed; None on the viewer's own profile."""
     own_name: str | None
+    """The name that the person has given themselves."""
     other_names: tuple[OtherName, ...]
     description: str | None
     image: BlobId | None
     relation: Relation
     follows: int
+    """How many people the feed follows in public."""
     followers: int
     in_common: Some
+    """The friends of both. Like ``followed_by``, it is empty on the viewer's own profile."""
     followed_by: Some
     """The feed's followers whom the viewer follows."""
     blocked_by: Some
+    """The people who block the feed in public, and whom the viewer follows."""
     last_heard_ms: float | None
     """When this peer received the feed's latest message, which may be years after its writing."""
     message_count: int
+    """The number of stored messages."""
     is_forked: bool
+    """Two different messages have been seen at one position of the feed."""
     last_written_ms: float | None = None
     """When the latest message was written, as far as its author's claim is plausible."""
 
@@ -90,20 +99,24 @@ class Profile(msgspec.Struct, frozen=True):
 def open_profile(
     store: Records, viewer: FeedId, feed: FeedId, *, network: SocialNetwork | None = None
 ) -> Profile:
-    """Return the profile of a feed."""
+    """Return the profile of a feed. A feed of which nothing is stored has one too.
+
+    The description is the viewer's, else the person's own, else the one that most others give.
+    """
     network = network or network_of(store, viewer)
     face = faces(store, viewer, [feed], network=network)[feed]
     fields = _own_fields(store, viewer, feed)
+    # A contact of a feed with itself does not count.
     (row,) = store.views.read(
         "SELECT (SELECT count(*) FROM contacts WHERE source = ?1 AND value = 1 AND target != ?2),"
         " (SELECT count(*) FROM contacts WHERE target = ?2 AND value = 1 AND source != ?1),"
         " (SELECT value FROM contacts WHERE source = ?1 AND target = ?3 AND target != ?2)",
         (feed_mark(feed), feed, viewer),
     )
-    follows, followers, theirs = cast("tuple[int, int, int | None]", row)
-    followed_by, in_common = followed_in_between(store, network, feed)
+    follows, followers, contact_to_viewer = cast("tuple[int, int, int | None]", row)
+    followed_by, in_common = introducers_and_mutual_friends(store, network, feed)
     blockers = network.follows & _blockers(store, feed)
-    last = store.log.at(feed, store.log.received(feed))
+    latest_message = store.log.at(feed, store.log.received(feed))
     description = fields.get(("description", viewer)) or fields.get(("description", feed))
     description = description or _description_by_others(store, network, feed)
     return Profile(
@@ -114,16 +127,16 @@ def open_profile(
         other_names=_other_names(store, feed, network),
         description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
         image=face.image,
-        relation=Relation(network.word_for(feed), relation_word(theirs)),
+        relation=Relation(network.word_for(feed), relation_word(contact_to_viewer)),
         follows=follows,
         followers=followers,
-        in_common=_some(in_common),
-        followed_by=_some(followed_by),
-        blocked_by=_some(blockers),
-        last_heard_ms=None if last is None else last.received_ms,
+        in_common=_count_and_sample(in_common),
+        followed_by=_count_and_sample(followed_by),
+        blocked_by=_count_and_sample(blockers),
+        last_heard_ms=None if latest_message is None else latest_message.received_ms,
         message_count=store.log.received(feed),
         is_forked=store.log.is_forked(feed),
-        last_written_ms=None if last is None else read_entry(last).shown_ms,
+        last_written_ms=None if latest_message is None else read_entry(latest_message).shown_ms,
     )
 
 
@@ -135,7 +148,9 @@ class Replies(msgspec.Struct, frozen=True):
 
 
 def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Replies:
-    """Return a page of a feed's replies, newest first."""
+    """Return a page of a feed's public replies, newest first, before a ``received_no``."""
+    # Role 1 is a reply. ``role < 2`` repeats the condition of the partial index, which SQLite could
+    # not use otherwise. One extra row shows whether there is a next page.
     rows = store.views.read(
         "SELECT received_no FROM social_threads INDEXED BY social_threads_by_feed"
         " WHERE feed = ? AND is_post = 1 AND role < 2 AND role = 1 AND received_no < ?"
@@ -143,9 +158,11 @@ def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Repli
         (feed_mark(feed), store.log.last_no + 1 if before is None else before, REPLIES_MAX + 1),
     )
     numbers = [number for (number,) in rows if isinstance(number, int)]
-    found = sorted(store.log.at_numbers(numbers[:REPLIES_MAX]), key=lambda one: -one.received_no)
-    older = numbers[REPLIES_MAX - 1] if len(numbers) > REPLIES_MAX else None
-    return Replies(tuple(map(read_entry, found)), older)
+    replies = sorted(
+        store.log.at_numbers(numbers[:REPLIES_MAX]), key=lambda stored: -stored.received_no
+    )
+    older_before = numbers[REPLIES_MAX - 1] if len(numbers) > REPLIES_MAX else None
+    return Replies(tuple(map(read_entry, replies)), older_before)
 
 
 def is_blocked_privately(store: Records, network: SocialNetwork, feed: FeedId) -> bool:
@@ -156,7 +173,10 @@ def is_blocked_privately(store: Records, network: SocialNetwork, feed: FeedId) -
 def _own_fields(
     store: Records, viewer: FeedId, feed: FeedId
 ) -> dict[tuple[str, FeedId], str | None]:
-    """Return the names and descriptions that the viewer and the feed itself gave it."""
+    """Return the name and description that the viewer and the feed itself have given the feed.
+
+    The keys are pairs of field and author. A value is None if its author has removed it.
+    """
     return {
         (str(field), FeedId(str(author))): claim_of(author, value, is_line=field == "name").value
         for field, author, value in store.views.read(
@@ -168,9 +188,10 @@ def _own_fields(
 
 
 def _description_by_others(store: Records, network: SocialNetwork, feed: FeedId) -> str | None:
-    """Return the most frequent description by others.
+    """Return the most frequent description by others; None if there is none.
 
-    For the viewer and followed feeds, only descriptions by followed people count.
+    For the viewer and followed feeds, only descriptions by followed people count, so that a
+    stranger cannot describe them.
     """
     rows = store.views.read(
         "SELECT author, value FROM abouts WHERE subject = ? AND field = 'description' LIMIT ?",
@@ -179,11 +200,16 @@ def _description_by_others(store: Records, network: SocialNetwork, feed: FeedId)
     claims = [claim_of(author, value, is_line=False) for author, value in rows]
     if feed in network.mine:
         claims = [claim for claim in claims if claim.author in network.follows]
+    # The caller has already tried the viewer's description, so the feed is passed in both roles.
     return choose_value(claims, feed, feed)
 
 
 def _other_names(store: Records, feed: FeedId, network: SocialNetwork) -> tuple[OtherName, ...]:
-    """Return the names that others gave, ordered by their nearest user, then by popularity."""
+    """Return the names that others gave, ordered by their nearest user, then by popularity.
+
+    Names from the feed itself, the viewer and hidden people are left out. Among strangers, friends
+    of friends are nearer.
+    """
     namers: dict[str, list[FeedId]] = {}
     for author, value in store.views.read(
         "SELECT author, value FROM abouts"
@@ -196,44 +222,55 @@ def _other_names(store: Records, feed: FeedId, network: SocialNetwork) -> tuple[
         if name := claim_of(author, value, is_line=True).value:
             namers.setdefault(name, []).append(FeedId(str(author)))
     authors = {author for feeds in namers.values() for author in feeds}
-    near = introduced_since(store, network, authors - network.follows)
-    in_order = {name: nearest(feeds, network, near) for name, feeds in namers.items()}
+    friends_of_friends = introduced_since(store, network, authors - network.follows)
+    sorted_namers = {
+        name: nearest(feeds, network, friends_of_friends) for name, feeds in namers.items()
+    }
 
     def rank(name: str) -> tuple[int, bool, int, str]:
-        first = in_order[name][0]
-        return network.steps(first), first not in near, -len(in_order[name]), name
+        nearest_namer = sorted_namers[name][0]
+        return (
+            network.steps(nearest_namer),
+            nearest_namer not in friends_of_friends,
+            -len(sorted_namers[name]),
+            name,
+        )
 
     return tuple(
-        OtherName(name, in_order[name][:FEEDS_NAMED_MAX], len(in_order[name]))
-        for name in sorted(in_order, key=rank)[:OTHER_NAMES_MAX]
+        OtherName(name, sorted_namers[name][:FEEDS_NAMED_MAX], len(sorted_namers[name]))
+        for name in sorted(sorted_namers, key=rank)[:OTHER_NAMES_MAX]
     )
 
 
-def followed_in_between(
+def introducers_and_mutual_friends(
     store: Records, network: SocialNetwork, feed: FeedId
 ) -> tuple[frozenset[FeedId], frozenset[FeedId]]:
-    """Return a feed's followers whom the viewer follows, and the mutual friends among them."""
+    """Return the feed's followers whom the viewer follows, and the friends of both.
+
+    The second set is part of the first: those whom the feed follows back, and who follow the
+    viewer. Both are empty for the viewer's own feed.
+    """
     if feed == network.viewer:
         return frozenset(), frozenset()
-    mark = feed_mark(feed)
-    followed_by = _sources(
+    subject_mark = feed_mark(feed)
+    followed_by = _read_sources(
         store,
         "SELECT source FROM contacts INDEXED BY contacts_by_target WHERE target = ?1"
         " AND value = 1 AND source != ?2 AND source IN (SELECT value FROM json_each(?3))",
-        (feed, mark, network.follows_marked),
+        (feed, subject_mark, network.follows_marked),
     )
-    friends = feeds_in(
+    friends_of_feed = feeds_in(
         store.views.read(
             "SELECT target FROM json_each(?) t CROSS JOIN contacts"
             " ON source = ? AND target = t.value AND contacts.value = 1",
-            (as_list(followed_by), mark),
+            (as_list(followed_by), subject_mark),
         )
     )
-    in_common = _sources(
+    in_common = _read_sources(
         store,
         "SELECT source FROM json_each(?) s CROSS JOIN contacts"
         " ON source = s.value AND target = ? AND contacts.value = 1",
-        (as_numbers(list(map(feed_mark, friends))), network.viewer),
+        (as_numbers(list(map(feed_mark, friends_of_feed))), network.viewer),
     )
     return followed_by, in_common
 
@@ -241,7 +278,10 @@ def followed_in_between(
 def introduced_since(
     store: Records, network: SocialNetwork, among: Collection[FeedId], first_no: int = 0
 ) -> frozenset[FeedId]:
-    """Return the feeds in ``among`` that a followed person has followed since ``first_no``."""
+    """Return the feeds in ``among`` that one of the viewer's follows follows.
+
+    With ``first_no``, only contact messages from that ``received_no`` on count.
+    """
     rows = store.views.read(
         "SELECT a.value FROM json_each(?) a WHERE EXISTS ("
         " SELECT 1 FROM contacts INDEXED BY contacts_by_target WHERE target = a.value"
@@ -254,18 +294,19 @@ def introduced_since(
 
 def _blockers(store: Records, feed: FeedId) -> frozenset[FeedId]:
     """Return the feeds that publicly block a feed."""
-    return _sources(
+    return _read_sources(
         store,
         "SELECT source FROM contacts WHERE target = ? AND value = ? AND source != ?",
         (feed, BLOCKS, feed_mark(feed)),
     )
 
 
-def _sources(store: Records, sql: str, bindings: Sequence[SqlValue]) -> frozenset[FeedId]:
-    return frozenset(feeds_marked(store, (mark for (mark,) in store.views.read(sql, bindings))))
+def _read_sources(store: Records, sql: str, bindings: Sequence[SqlValue]) -> frozenset[FeedId]:
+    """Run a query for one column of marks, and return their feeds."""
+    return frozenset(feeds_marked(store, (source for (source,) in store.views.read(sql, bindings))))
 
 
-def _some(feeds: Collection[FeedId]) -> Some:
+def _count_and_sample(feeds: Collection[FeedId]) -> Some:
     """Return a count and a sample of followed feeds, which are all equally near."""
     return Some(len(feeds), tuple(sorted(feeds)[:FEEDS_NAMED_MAX]))
 
@@ -283,45 +324,54 @@ class Storage(msgspec.Struct, frozen=True):
 
 
 class _Totals(msgspec.Struct, frozen=True):
-    """The totals of a feed up to a sequence, valid while the log's ``cuts`` is unchanged."""
+    """What has been measured of a feed, from its first message up to ``sequence``."""
 
     cuts: int
+    """The log's count of truncated feeds at that time. If it changes, the totals are void."""
     sequence: int = 0
     size: int = 0
     blobs: frozenset[BlobId] = frozenset()
+    """The linked files. Their sizes are not kept, since a file can arrive or be deleted later."""
 
 
 _cache: WeakKeyDictionary[Peer, dict[FeedId, _Totals]] = WeakKeyDictionary()
+"""The totals that each running peer has measured so far."""
 
 
 def is_quick(peer: Peer, feed: FeedId) -> bool:
-    """Return whether few of a feed's messages remain to be measured."""
+    """Return whether so few of a feed's messages are unmeasured that a page can wait.
+
+    Otherwise the profile page measures only when it is asked to.
+    """
     return peer.log.received(feed) - _cached_totals(peer, feed).sequence <= QUICK_MESSAGES_MAX
 
 
 def storage_of(peer: Peer, feed: FeedId) -> Storage:
-    """Measure a feed. Thread-safe."""
-    read = _cached_totals(peer, feed)
+    """Return the disk space that a feed takes. Thread-safe."""
+    cached = _cached_totals(peer, feed)
     last = peer.log.received(feed)
-    sequence = read.sequence
-    size = read.size
-    blobs = set(read.blobs)
+    sequence = cached.sequence
+    size = cached.size
+    blobs = set(cached.blobs)
     while sequence < last and (run := peer.log.run_texts(feed, sequence + 1, last, RUN_BYTES)):
         data = b"".join(text for _key, text in run)
-        sequence, size = sequence + len(run), size + len(data)
-        blobs.update(BlobId(blob.decode()) for blob in _blobs_in(data))
-    if sequence > read.sequence:
-        _cache.setdefault(peer, {})[feed] = _Totals(read.cuts, sequence, size, frozenset(blobs))
+        sequence += len(run)
+        size += len(data)
+        blobs.update(BlobId(blob.decode()) for blob in _find_blob_ids(data))
+    if sequence > cached.sequence:
+        _cache.setdefault(peer, {})[feed] = _Totals(cached.cuts, sequence, size, frozenset(blobs))
     return Storage(size, sum(peer.blobs.size(blob) or 0 for blob in blobs))
 
 
 def largest_first(peer: Peer) -> dict[FeedId, Storage]:
-    """Measure every feed with stored messages."""
-    found = {feed: storage_of(peer, feed) for feed, last in dict(peer.log.clock()).items() if last}
-    return dict(sorted(found.items(), key=lambda each: (-each[1].total_bytes, each[0])))
+    """Measure every feed with stored messages, and return the largest first."""
+    last_sequences = dict(peer.log.clock())
+    sizes = {feed: storage_of(peer, feed) for feed, last in last_sequences.items() if last}
+    return dict(sorted(sizes.items(), key=lambda pair: (-pair[1].total_bytes, pair[0])))
 
 
 def _cached_totals(peer: Peer, feed: FeedId) -> _Totals:
-    read = _cache.get(peer, {}).get(feed)
+    """Return what is measured of a feed; empty totals if any feed was truncated since."""
+    cached = _cache.get(peer, {}).get(feed)
     cuts = peer.log.cuts
-    return read if read is not None and read.cuts == cuts else _Totals(cuts)
+    return cached if cached is not None and cached.cuts == cuts else _Totals(cuts)

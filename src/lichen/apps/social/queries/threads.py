@@ -1,4 +1,20 @@
-"""Queries for threads, as one viewer sees them."""
+"""Reads a public thread: for its page, for ``social.thread``, and to place a new reply in it.
+
+A thread is named by the id of its first message, the *root*. A reply names the root, and in
+``branch`` the messages that it follows. In *reading order*, a message comes after those that it
+links to. The *heads* are the messages to which no other of the thread links. A *side thread* has a
+reply as its root, and its messages name the outer thread as their ``fork``.
+
+The view ``social_threads`` has a row for each thread that a message is in. Its ``role`` is 0
+(``BEGINS``) for a root, 1 (``ANSWERS``) for a reply, and 2 in the outer thread of a side thread. So
+``role > 0`` also gives the messages of a thread's side threads. Threads and feeds are stored as
+*marks*, short forms of their ids. A ``received_no``, and any name that ends in ``_no``, is a
+position in this peer's log.
+
+A page shows a *window*: a stretch of the thread's *items*. An item is a message (``Entry``), a
+``Gap`` for one that is not stored, or a run of messages that are ``Hidden`` from the viewer for
+their author or a muted word. Anybody can reply, so the work for a thread is bounded.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -29,7 +45,7 @@ from lichen.sdk.web import Entry, read_entry
 from lichen.sdk.web import title_of as title_of  # noqa: PLC0414 (released here)
 
 THREAD_MESSAGES_MAX = 5000
-"""The most replies that are sorted, newest first: about a second's work."""
+"""How many of a thread's newest replies are read and sorted: about a second's work."""
 HIDDEN_MESSAGES_MAX = 500
 """The most replies by hidden feeds that are sorted, so that their positions can be shown."""
 GAPS_LOOKED_UP_MAX = 5000
@@ -37,7 +53,7 @@ GAPS_LOOKED_UP_MAX = 5000
 GAPS_OF_REPLY_MAX = 16
 """The most gaps that one reply can cause: a hostile one may name a hundred invented ids."""
 BRANCH_MAX = 20
-"""The most ids in a reply's ``branch``; they take an eighth of the size limit."""
+"""The most ids in a new reply's ``branch``; they take an eighth of a message's size limit."""
 WINDOW_DEFAULT = 100
 """The default number of items in a window: more than most threads have."""
 WINDOW_MAX = 500
@@ -52,6 +68,7 @@ _REPLIES_BY = """
 SELECT received_no FROM social_threads WHERE thread = ? AND role > 0
 AND (feed IN (SELECT value FROM json_each(?))) = ? ORDER BY received_no DESC LIMIT ?
 """
+"""The newest replies of a thread that are (true) or are not (false) by some feeds."""
 
 
 class Participant(msgspec.Struct, frozen=True):
@@ -62,40 +79,52 @@ class Participant(msgspec.Struct, frozen=True):
 
 
 class ThreadPage(msgspec.Struct, frozen=True):
-    """A window of a thread. The root is always included; positions count from 0 after it.
+    """A window of a thread, with its root. Positions count from 0 after the root.
 
-    ``items`` start at position ``first`` of ``length``. ``earlier_after`` and ``later_after`` are
-    the ``after`` values of the adjacent windows, None at the ends. ``total`` counts the stored
-    messages that are not hidden, including the root. ``is_cut``: the thread is too long to sort, so
-    its oldest replies are left out. ``outer``: the parent of a side thread. ``side_threads``: the
-    replies that start threads, with their sizes. ``has_unread_later``: a message after this window
-    is unread. ``causes``: why messages are hidden, by author.
+    The fields are keys of the page's JSON form.
     """
 
     thread: MsgId
     asked: MsgId
+    """The message that was asked for, which may be a reply."""
     title: str
+    """Empty if the root is missing or hidden."""
     root: Item
     items: tuple[Item, ...]
     first: int
+    """The position of the first of ``items``."""
     length: int
+    """The number of items in the whole thread, without the root."""
     earlier_after: int | None
+    """The ``after`` that opens the previous window; None at the start."""
     later_after: int | None
+    """The ``after`` that opens the next window; None at the end."""
     total: int
+    """The number of stored messages that are not hidden, including the root."""
     hidden_count: int
     is_cut: bool
+    """The thread is too long to sort, so its oldest replies are left out."""
     participants: tuple[Participant, ...]
     outer: MsgId | None
+    """For a side thread, the thread in which its root is a reply."""
     side_threads: dict[MsgId, int]
+    """The replies that start side threads, each with the number of messages in it."""
     newest_no: int
+    """The newest message whose author is not hidden, or 0.
+
+    The thread is marked as read up to it.
+    """
     read_to_no: int
+    """How far the viewer had read before this request."""
     has_unread_later: bool = False
+    """A message after this window is unread, so the page does not mark the thread as read."""
     causes: dict[FeedId, Cause] = {}
+    """Why messages are hidden, by author."""
 
     def unread_keys(self, viewer: FeedId) -> set[MsgId]:
-        """Return the messages to mark as unread."""
-        entries = (each for each in (self.root, *self.items) if isinstance(each, Entry))
-        return {each.key for each in entries if is_unread(each, viewer, self.read_to_no)}
+        """Return the ids of the messages on this page that the viewer has not read."""
+        entries = (item for item in (self.root, *self.items) if isinstance(item, Entry))
+        return {entry.key for entry in entries if is_unread(entry, viewer, self.read_to_no)}
 
     def causes_for(self, hidden: Hidden) -> list[Cause]:
         """Return why the messages of a hidden run are hidden."""
@@ -117,8 +146,9 @@ def open_thread(
     """Return a window of a message's thread: ``limit`` items from position ``after`` on.
 
     With ``is_side``, use the thread that starts at the message, even if it is a reply. Without
-    ``after``, the window surrounds ``key`` if that is a reply. Otherwise it has the first unread
-    reply after ``since_no`` if that is given, or else the end of the thread.
+    ``after``, the window surrounds ``key`` if that is a reply and not hidden. Otherwise, if
+    ``since_no`` is given, it has the first unread reply after that. Otherwise it has the end of the
+    thread. If nothing of the thread is stored, ``total`` and ``hidden_count`` are 0.
     """
     network = network or network_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
@@ -127,48 +157,58 @@ def open_thread(
     stored = store.log.get(thread)
     root = None if stored is None else titled(store, read_entry(stored))
     replies, hidden_count, reply_count = _read_replies(store, thread, network.hidden)
-    ordered = _in_order([*replies, root] if root else replies)
+    ordered = _in_reading_order([*replies, root] if root else replies)
     hidden = causes_of(network, ordered)
+    # So far only the replies of hidden people are counted. Add those with a muted word.
     hidden_count += sum(
-        each.key in hidden and each.author not in network.hidden for each in replies
+        reply.key in hidden and reply.author not in network.hidden for reply in replies
     )
-    places = with_gaps(store, thread, ordered, network.hidden)
-    items = list(fold_hidden((each for each in places if each.key != thread), hidden))
+    entries_and_gaps = with_gaps(store, thread, ordered, network.hidden)
+    items = list(fold_hidden((item for item in entries_and_gaps if item.key != thread), hidden))
     read_to_no = read_mark(store, thread, (entry.received_no for entry in ordered))
-    unread = None if since_no is None else _first_new(items, viewer, max(since_no, read_to_no))
-    start = _window_start(items, key, limit, after, unread)
-    shown = [entry for entry in ordered if entry.key not in hidden]
+    first_unread = None
+    if since_no is not None:
+        first_unread = _first_unread(items, viewer, max(since_no, read_to_no))
+    start = _window_start(items, key, limit=limit, after=after, first_unread=first_unread)
+    visible = [entry for entry in ordered if entry.key not in hidden]
+    is_root_hidden = thread in hidden
+    root_item: Item = root or Gap(thread)
+    if root and is_root_hidden:
+        root_item = Hidden(1, (root.author,))
     return ThreadPage(
         thread=thread,
         asked=key,
-        title=title_of(root) if root and thread not in hidden else "",
-        root=Hidden(1, (root.author,)) if root and thread in hidden else root or Gap(thread),
+        title=title_of(root) if root and not is_root_hidden else "",
+        root=root_item,
         items=tuple(items[start : start + limit]),
         first=start,
         length=len(items),
         earlier_after=max(0, start - limit) if start > 0 else None,
         later_after=start + limit if start + limit < len(items) else None,
-        total=reply_count - hidden_count + (root is not None and thread not in hidden),
-        hidden_count=hidden_count + (thread in hidden),
+        total=reply_count - hidden_count + (root is not None and not is_root_hidden),
+        hidden_count=hidden_count + is_root_hidden,
         is_cut=reply_count > len(replies),
         participants=tuple(
             Participant(feed, count)
-            for feed, count in Counter(entry.author for entry in shown).items()
+            for feed, count in Counter(entry.author for entry in visible).items()
         ),
-        outer=_outer(root),
+        outer=_outer_thread(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max(
             (entry.received_no for entry in ordered if entry.author not in network.hidden),
             default=0,
         ),
         read_to_no=read_to_no,
-        has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
-        causes={each.author: hidden[each.key] for each in ordered if each.key in hidden},
+        has_unread_later=_first_unread(items[start + limit :], viewer, read_to_no) is not None,
+        causes={entry.author: hidden[entry.key] for entry in ordered if entry.key in hidden},
     )
 
 
 def count_replies_after(store: Records, viewer: FeedId, thread: MsgId, after_no: int) -> int:
-    """Return how many posts of a thread after ``after_no`` are unread; stops at ``FRESH_MAX``."""
+    """Return how many posts a thread has got after ``after_no``, for an open page to announce.
+
+    Deleted posts and those of the viewer or hidden people do not count. Stops at ``FRESH_MAX``.
+    """
     sql = (
         "SELECT count(*) FROM (SELECT 1 FROM social_threads WHERE thread = ? AND is_post = 1"
         " AND received_no > ? AND feed NOT IN (SELECT value FROM json_each(?))"
@@ -182,8 +222,13 @@ def count_replies_after(store: Records, viewer: FeedId, thread: MsgId, after_no:
 def newest_replies(
     store: Records, viewer: FeedId, thread: MsgId, authors: Iterable[FeedId], limit: int
 ) -> list[Entry]:
-    """Return the newest visible posts that some people wrote in a thread, newest first."""
+    """Return the newest visible replies of some people in a thread, by time of writing.
+
+    The page of a public circle shows its members' posts with this. Only their last
+    ``WINDOW_DEFAULT`` replies to arrive are considered.
+    """
     network = network_of(store, viewer)
+    # The ``+`` keeps SQLite from using an index for ``feed``.
     sql = (
         "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1 AND role = ?"
         " AND +feed IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?"
@@ -192,39 +237,52 @@ def newest_replies(
     numbers = read_numbers(store, sql, message_mark(thread), ANSWERS, feeds, WINDOW_DEFAULT)
     entries = [read_entry(stored) for stored in store.log.at_numbers(numbers)]
     hidden = causes_of(network, entries)
-    shown = [each for each in entries if each.key not in hidden and each.change != "deleted"]
-    return sorted(shown, key=lambda each: (each.shown_ms, each.received_no), reverse=True)[:limit]
+    visible = [entry for entry in entries if entry.key not in hidden and entry.change != "deleted"]
+    return sorted(visible, key=lambda entry: (entry.shown_ms, entry.received_no), reverse=True)[
+        :limit
+    ]
 
 
 def thread_root(store: Records, key: MsgId) -> MsgId:
-    """Return the root of a message's thread: the message itself unless it is a reply."""
+    """Return the root of a message's thread; the message itself if it is no reply or missing."""
     stored = store.log.get(key)
     return key if stored is None else read_entry(stored).place.root or key
 
 
 def read_thread(store: Records, root: MsgId) -> list[Entry]:
-    """Return the stored messages of a thread in reading order."""
+    """Return the stored messages of a thread in reading order, whoever wrote them.
+
+    Of a very long thread, these are the root and the newest ``THREAD_MESSAGES_MAX`` replies.
+    """
     replies, _hidden, _count = _read_replies(store, root, frozenset())
-    first = store.log.get(root)
-    return _in_order(replies if first is None else [*replies, read_entry(first)])
+    stored_root = store.log.get(root)
+    return _in_reading_order(
+        replies if stored_root is None else [*replies, read_entry(stored_root)]
+    )
 
 
 def with_gaps(
-    store: Records, root: MsgId, entries: Sequence[Entry], blocks: frozenset[FeedId] = frozenset()
+    store: Records,
+    root: MsgId,
+    entries: Sequence[Entry],
+    hidden_feeds: frozenset[FeedId] = frozenset(),
 ) -> Iterator[Entry | Gap]:
     """Yield a thread's messages, with a gap before the first reference to each missing one.
 
-    References by the feeds in ``blocks`` cause no gaps.
+    A reference is the root or an id in ``branch``. Those by ``hidden_feeds`` cause no gaps, and nor
+    does a message that is stored but not in ``entries``.
     """
-    referred = {
+    references = {
         entry.key: (root, *entry.place.branch[:GAPS_OF_REPLY_MAX])
         for entry in entries
-        if entry.author not in blocks
+        if entry.author not in hidden_feeds
     }
-    wanted = {key for keys in referred.values() for key in keys} - {e.key for e in entries}
-    missing = set(store.log.missing(sorted(wanted)[:GAPS_LOOKED_UP_MAX]))
+    not_in_thread = {key for keys in references.values() for key in keys} - {
+        entry.key for entry in entries
+    }
+    missing = set(store.log.missing(sorted(not_in_thread)[:GAPS_LOOKED_UP_MAX]))
     for entry in entries:
-        for key in referred.get(entry.key, ()):
+        for key in references.get(entry.key, ()):
             if key in missing:
                 missing.remove(key)
                 yield Gap(key)
@@ -232,19 +290,19 @@ def with_gaps(
 
 
 def thread_heads(entries: Sequence[Entry]) -> list[MsgId]:
-    """Return the heads of a thread for a new reply; only the newest if there are many."""
-    known = heads([entry.message for entry in entries])
-    if len(known) <= BRANCH_MAX:
-        return known
+    """Return the heads of a thread, sorted by id; the last ``BRANCH_MAX`` to arrive if more."""
+    head_ids = heads([entry.message for entry in entries])
+    if len(head_ids) <= BRANCH_MAX:
+        return head_ids
     received = {entry.key: entry.received_no for entry in entries}
-    return sorted(sorted(known, key=received.__getitem__)[-BRANCH_MAX:])
+    return sorted(sorted(head_ids, key=received.__getitem__)[-BRANCH_MAX:])
 
 
 def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
     """Return the ``branch`` of a reply to one message of a thread.
 
-    That message comes first, followed by the heads. The author has seen them all, and naming them
-    puts the reply after them in every client.
+    That message comes first, followed by the heads. The reply's author has seen them all, and
+    naming them puts the reply after them in every client.
     """
     others = [key for key in thread_heads(read_thread(store, thread)) if key != answered]
     return [answered, *others[: BRANCH_MAX - 1]]
@@ -253,26 +311,29 @@ def branch_to(store: Records, thread: MsgId, answered: MsgId) -> list[MsgId]:
 def reply_place(
     store: Records, answered: MsgId, branch: Sequence[MsgId] = (), *, is_fork: bool = False
 ) -> ThreadPosition | None:
-    """Return the place of a reply to a message; None if no part of its thread is stored.
+    """Return the ``root``, ``fork`` and ``branch`` of a new reply to a message.
 
-    ``branch`` defaults to the heads of the thread. With ``is_fork``, a reply to a reply starts a
-    side thread.
+    Returns None if no part of the thread is stored. ``branch`` defaults to the heads of the thread.
+    With ``is_fork``, a reply to a reply starts a side thread; a reply to the root is an ordinary
+    one.
     """
     root = thread_root(store, answered)
     fork = None
     if is_fork and root != answered:
-        root, fork = answered, root
-    known = read_thread(store, root)
-    if not known:
+        fork = root
+        root = answered
+    entries = read_thread(store, root)
+    if not entries:
         return None
     return ThreadPosition(
-        root=root, fork=fork, branch=tuple(branch or thread_heads(known)) or (root,)
+        root=root, fork=fork, branch=tuple(branch or thread_heads(entries)) or (root,)
     )
 
 
 def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]:
     """Yield the posts that start a thread, newest first, from ``last_no`` downwards."""
     before = (store.log.last_no if last_no is None else last_no) + 1
+    # ``role < 2`` repeats the condition of the partial index, which SQLite could not use otherwise.
     sql = (
         "SELECT received_no FROM social_threads INDEXED BY social_threads_newest"
         " WHERE is_post = 1 AND role < 2 AND role = ? AND received_no < ?"
@@ -283,83 +344,95 @@ def newest_roots(store: Records, last_no: int | None = None) -> Iterator[Stored]
         before = numbers[-1]
 
 
-def _in_order(entries: Sequence[Entry]) -> list[Entry]:
+def _in_reading_order(entries: Sequence[Entry]) -> list[Entry]:
     by_key = {entry.key: entry for entry in entries}
-    return [by_key[message.key] for message in sort_thread(e.message for e in by_key.values())]
+    return [
+        by_key[message.key] for message in sort_thread(entry.message for entry in by_key.values())
+    ]
 
 
 def _read_replies(
-    store: Records, thread: MsgId, blocks: frozenset[FeedId]
+    store: Records, thread: MsgId, hidden_feeds: frozenset[FeedId]
 ) -> tuple[list[Entry], int, int]:
-    """Return a thread's replies, the number by hidden feeds, and the total number.
+    """Return a thread's replies, how many are by ``hidden_feeds``, and how many there are.
 
-    If there are too many, the newest are read; hidden replies never displace visible ones.
+    The list includes hidden replies, and is not in reading order. If there are too many, it has the
+    newest, but the counts are complete. Hidden replies have a limit of their own, so that a flood
+    of them displaces no visible one.
     """
     mark = message_mark(thread)
     rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
-    found = store.views.read(
+    untyped_rows = store.views.read(
         "SELECT received_no, feed FROM social_threads WHERE thread = ? AND role > 0"
         " ORDER BY received_no DESC LIMIT ?",
         (mark, rows_max),
     )
-    rows = cast("list[tuple[int, int]]", found)
-    marks = set(map(feed_mark, blocks))
-    shown = [number for number, feed in rows if feed not in marks]
-    hidden = [number for number, feed in rows if feed in marks]
-    hidden_count = len(hidden)
+    rows = cast("list[tuple[int, int]]", untyped_rows)
+    hidden_marks = set(map(feed_mark, hidden_feeds))
+    visible_nos = [number for number, feed in rows if feed not in hidden_marks]
+    hidden_nos = [number for number, feed in rows if feed in hidden_marks]
+    hidden_count = len(hidden_nos)
     count = len(rows)
     if count == rows_max:
-        # Replies of one kind may lie behind very many of the other.
-        blocked = as_marks(blocks)
-        shown = read_numbers(store, _REPLIES_BY, mark, blocked, False, THREAD_MESSAGES_MAX)
-        hidden = read_numbers(store, _REPLIES_BY, mark, blocked, True, HIDDEN_MESSAGES_MAX)
+        # The visible replies may be older than all these rows, or the hidden ones may be.
+        hidden_marks_json = as_marks(hidden_feeds)
+        visible_nos = read_numbers(
+            store, _REPLIES_BY, mark, hidden_marks_json, False, THREAD_MESSAGES_MAX
+        )
+        hidden_nos = read_numbers(
+            store, _REPLIES_BY, mark, hidden_marks_json, True, HIDDEN_MESSAGES_MAX
+        )
         (counts,) = store.views.read(
             "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
             " FROM social_threads WHERE thread = ? AND role > 0",
-            (blocked, mark),
+            (hidden_marks_json, mark),
         )
         hidden_count, count = cast("tuple[int, int]", counts)
-    numbers = shown[:THREAD_MESSAGES_MAX] + hidden[:HIDDEN_MESSAGES_MAX]
-    return [read_entry(one) for one in store.log.at_numbers(numbers)], hidden_count, count
+    numbers = visible_nos[:THREAD_MESSAGES_MAX] + hidden_nos[:HIDDEN_MESSAGES_MAX]
+    return [read_entry(stored) for stored in store.log.at_numbers(numbers)], hidden_count, count
 
 
-def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
+def _first_unread(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
     """Return the position of the first unread message after ``after_no``, if any."""
-    for place, item in enumerate(items):
+    for position, item in enumerate(items):
         if is_unread(item, viewer, after_no):
-            return place
+            return position
     return None
 
 
 def _window_start(
-    items: Sequence[Item], key: MsgId, limit: int, after: int | None, unread: int | None
+    items: Sequence[Item], key: MsgId, *, limit: int, after: int | None, first_unread: int | None
 ) -> int:
-    """Return a window's start: at ``after``, around ``key``, at ``unread``, or near the end."""
-    last = max(0, len(items) - limit)
+    """Return a window's start: at ``after``, around ``key``, at ``first_unread`` or at the end."""
+    last_full_start = max(0, len(items) - limit)
     if after is not None:
         return max(0, min(after, len(items)))
-    for place, item in enumerate(items):
+    for position, item in enumerate(items):
         if not isinstance(item, Hidden) and item.key == key:
-            return max(0, min(place - limit // 2, last))
-    return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
+            return max(0, min(position - limit // 2, last_full_start))
+    if first_unread is None:
+        return last_full_start
+    # Even a tiny window must keep room for the unread message itself.
+    read_count = min(READ_SHOWN, limit - 1)
+    return max(0, min(first_unread - read_count, last_full_start))
 
 
-def _outer(root: Entry | None) -> MsgId | None:
-    """Return the thread in which the root of a side thread is a reply."""
+def _outer_thread(root: Entry | None) -> MsgId | None:
+    """Return the thread in which the root of a side thread is a reply; else None."""
     return root.place.root if root and root.place.root != root.key else None
 
 
 def _side_threads(store: Records, thread: MsgId, entries: Sequence[Entry]) -> dict[MsgId, int]:
     """Return the replies that start side threads, with the size of each."""
-    keys = {message_mark(entry.key): entry.key for entry in entries if entry.key != thread}
-    if not keys:
+    ids_by_mark = {message_mark(entry.key): entry.key for entry in entries if entry.key != thread}
+    if not ids_by_mark:
         return {}
     return {
-        keys[mark]: count
-        for mark, count in store.views.read(
+        ids_by_mark[thread_mark]: count
+        for thread_mark, count in store.views.read(
             "SELECT thread, count(*) FROM json_each(?) k"
             " CROSS JOIN social_threads ON thread = unhex(k.value) WHERE role > 0 GROUP BY thread",
-            (as_hex(keys),),
+            (as_hex(ids_by_mark),),
         )
-        if isinstance(count, int) and isinstance(mark, bytes)
+        if isinstance(count, int) and isinstance(thread_mark, bytes)
     }

@@ -1,6 +1,15 @@
-"""Excerpts: the part of a text that shows why it matched, with the matches marked.
+"""Excerpts: the part of a text that shows why it matched a search, with the matches marked.
 
-Markdown syntax is removed and ids are shortened. The result is one line of untrusted text, which
+The search index stores no text and so cannot say where a match is. ``find_terms`` finds it again,
+with patterns that imitate the index. Filters for names and titles use it too.
+
+A ``Term`` is a word or phrase of the query, and ``is_beginning`` makes its last word a prefix.
+Terms are *folded*: they have no case and no accents. A text can have several folded *spellings*,
+such as ``muller`` and ``mueller``, whose lengths differ from its own. A script is *dense* if it has
+no word boundaries to go by, like Chinese or Thai, so a term in it matches anywhere. A *span* is the
+start and the exclusive end of a match.
+
+Markdown syntax is removed and ids are shortened. An excerpt is one line of untrusted text, which
 the caller must escape.
 """
 
@@ -27,7 +36,7 @@ TEXTS_KEPT = 500
 MARKS_MAX = 20
 """The most matches marked in one excerpt."""
 
-_BETWEEN = " · "
+_PARAGRAPH_SEPARATOR = " · "
 _ELLIPSIS = "…"
 
 
@@ -35,99 +44,124 @@ _ELLIPSIS = "…"
 def plain_text(markdown: str, *, is_chat: bool = False) -> str:
     """Return a Markdown text as one line of plain text.
 
-    Paragraphs are separated by a dot, so that a heading does not run into the first sentence.
+    Paragraphs are separated by a dot, so that a heading does not run into the first sentence. With
+    ``is_chat``, the text is read as a private chat shows it, which is closer to how it was typed.
     """
     if is_chat:
-        blocks = (join_lines(each) for each in chat_text(markdown).split("\n\n"))
+        blocks = (join_lines(paragraph) for paragraph in chat_text(markdown).split("\n\n"))
     else:
-        blocks = (clean_line(each, TEXT_CHARACTERS_MAX) for each in blocks_of(markdown))
-    return _BETWEEN.join(filter(None, blocks))
+        blocks = (clean_line(block, TEXT_CHARACTERS_MAX) for block in blocks_of(markdown))
+    return _PARAGRAPH_SEPARATOR.join(filter(None, blocks))
 
 
 def excerpt_of(markdown: str, terms: Sequence[Term], *, is_chat: bool = False) -> Excerpt:
     """Return the part of a text around the first match, or else its beginning."""
     text = plain_text(markdown, is_chat=is_chat)
-    first = _start(text, _place_of(text, terms)) if len(text) > EXCERPT_CHARACTERS else 0
-    last = _end(text, first + EXCERPT_CHARACTERS)
-    before, after = (_ELLIPSIS if cut else "" for cut in (first > 0, last < len(text)))
+    start = 0
+    if len(text) > EXCERPT_CHARACTERS:
+        start = _excerpt_start(text, _first_match(text, terms))
+    end = _excerpt_end(text, start + EXCERPT_CHARACTERS)
+    prefix = _ELLIPSIS if start > 0 else ""
+    suffix = _ELLIPSIS if end < len(text) else ""
     # One extra character on each side shows whether a word starts or ends there.
-    begin = max(0, first - 1)
-    places = [
-        (begin + one, begin + other) for one, other in find_terms(text[begin : last + 1], terms)
+    offset = max(0, start - 1)
+    spans = [
+        (offset + span_start, offset + span_end)
+        for span_start, span_end in find_terms(text[offset : end + 1], terms)
     ]
-    shift = len(before) - first
+    # The spans are positions in ``text``, and the marks are positions in the excerpt.
+    shift = len(prefix) - start
     return Excerpt(
-        before + text[first:last].rstrip() + after,
+        prefix + text[start:end].rstrip() + suffix,
         tuple(
-            (one + shift, other + shift)
-            for one, other in places[:MARKS_MAX]
-            if one >= first and other <= last
+            (span_start + shift, span_end + shift)
+            for span_start, span_end in spans[:MARKS_MAX]
+            if span_start >= start and span_end <= end
         ),
     )
 
 
-def _place_of(text: str, terms: Sequence[Term]) -> int:
-    """Return the position of the first match, trying the original text before the folded one."""
-    found = [match.start() for one in terms if (match := _plain_pattern(one).search(text))]
-    if found:
-        return min(found)
-    places = find_terms(text, terms)
-    return places[0][0] if places else 0
+def _first_match(text: str, terms: Sequence[Term]) -> int:
+    """Return the position of the first match; 0 if there is none.
+
+    To save folding a long text, the terms are first looked for in the text as it is. If that finds
+    one, an earlier match with accents is missed.
+    """
+    starts = [match.start() for term in terms if (match := _unfolded_pattern(term).search(text))]
+    if starts:
+        return min(starts)
+    spans = find_terms(text, terms)
+    return spans[0][0] if spans else 0
 
 
 def find_terms(text: str, terms: Sequence[Term]) -> list[tuple[int, int]]:
-    """Return the spans of the terms in a text, in order and without overlaps."""
+    """Return the spans of the terms in a text, in order and without overlaps.
+
+    Of two that overlap, the earlier one stays, or the longer if both start together.
+    """
     if not terms:
         return []
     spelled_terms = [spelling for term in terms for spelling in term.spellings()]
-    found = [
-        (places[match.start()], _place_after(places, match.end(), len(text)))
-        for folded, places in spellings_with_positions(text)
-        for one in spelled_terms
-        for match in _pattern(one).finditer(folded)
-        if is_dense(one.text) or not folded[max(0, match.start() - 1) : match.start()].isalnum()
-    ]
-    kept: list[tuple[int, int]] = []
-    for begin, end in sorted(found, key=lambda span: (span[0], -span[1])):
-        if not kept or begin >= kept[-1][1]:
-            kept.append((begin, end))
-    return kept
+    spans = []
+    # ``origins`` has the position in ``text`` of each character of ``folded``.
+    for folded, origins in spellings_with_positions(text):
+        for term in spelled_terms:
+            for match in _folded_pattern(term).finditer(folded):
+                start = match.start()
+                previous_character = folded[max(0, start - 1) : start]
+                if is_dense(term.text) or not previous_character.isalnum():
+                    spans.append((origins[start], _original_end(origins, match.end(), len(text))))
+    separate: list[tuple[int, int]] = []
+    for start, end in sorted(spans, key=lambda span: (span[0], -span[1])):
+        if not separate or start >= separate[-1][1]:
+            separate.append((start, end))
+    return separate
 
 
 @lru_cache(maxsize=200)
-def _plain_pattern(term: Term) -> re.Pattern[str]:
+def _unfolded_pattern(term: Term) -> re.Pattern[str]:
     """Return the pattern that matches a term in an unfolded text."""
-    begin = "" if is_dense(term.text) else r"(?<![^\W_])"
-    return re.compile(begin + _pattern(term).pattern, re.IGNORECASE)
+    word_start = "" if is_dense(term.text) else r"(?<![^\W_])"
+    return re.compile(word_start + _folded_pattern(term).pattern, re.IGNORECASE)
 
 
 @lru_cache(maxsize=200)
-def _pattern(term: Term) -> re.Pattern[str]:
+def _folded_pattern(term: Term) -> re.Pattern[str]:
     """Return the pattern that matches a term in a folded text, much as the tokenizer does."""
-    # The spellings of a text have Korean and Japanese syllables taken apart.
+    # The spellings of a text have Korean and Japanese syllables taken apart, so do the same here.
     parts = [unicodedata.normalize("NFD", part) for part in re.split(r"[\W_]+", term.text) if part]
-    core = (r"[\W_]*" if is_dense(term.text) else r"[\W_]+").join(map(re.escape, parts))
-    # The caller checks for the start of a word, which would be slow in the expression.
-    is_open = term.is_beginning or is_dense(term.text)
-    return re.compile((core if is_open else core + r"(?![^\W_])") if core else "(?!)")
+    # A dense term has spaces between its characters, which the text lacks.
+    separator = r"[\W_]*" if is_dense(term.text) else r"[\W_]+"
+    phrase = separator.join(map(re.escape, parts))
+    if not phrase:
+        return re.compile("(?!)")  # matches nowhere
+    # Only the end of a word is checked here. The caller checks the start, which would be slow in
+    # the expression.
+    may_end_within_word = term.is_beginning or is_dense(term.text)
+    return re.compile(phrase if may_end_within_word else phrase + r"(?![^\W_])")
 
 
-def _place_after(places: Sequence[int], end: int, length: int) -> int:
-    """Return the end of a match in the original text, including accents that were folded away."""
-    return max(places[end - 1] + 1, places[end] if end < len(places) else length)
+def _original_end(origins: Sequence[int], end: int, text_length: int) -> int:
+    """Return the end of a match in the original text, including accents that were folded away.
+
+    ``end`` is its end in the folded text. If that lies within one original character, as within the
+    ``ss`` of ``ß``, the whole character is included.
+    """
+    return max(origins[end - 1] + 1, origins[end] if end < len(origins) else text_length)
 
 
-def _start(text: str, place: int) -> int:
-    """Return a start shortly before a position, at a word boundary if possible."""
-    if place <= BEFORE_CHARACTERS:
+def _excerpt_start(text: str, match_start: int) -> int:
+    """Return where to start an excerpt: shortly before a match, after a space if possible."""
+    if match_start <= BEFORE_CHARACTERS:
         return 0
-    first = place - BEFORE_CHARACTERS
-    space = text.find(" ", first, place)
-    return first if space < 0 else space + 1
+    earliest = match_start - BEFORE_CHARACTERS
+    space = text.find(" ", earliest, match_start)
+    return earliest if space < 0 else space + 1
 
 
-def _end(text: str, last: int) -> int:
-    if last >= len(text):
+def _excerpt_end(text: str, latest: int) -> int:
+    """Return where to end an excerpt: at a space shortly before ``latest``, or else there."""
+    if latest >= len(text):
         return len(text)
-    space = text.rfind(" ", last - BEFORE_CHARACTERS, last)
-    return last if space < 0 else space
+    space = text.rfind(" ", latest - BEFORE_CHARACTERS, latest)
+    return latest if space < 0 else space

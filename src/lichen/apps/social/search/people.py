@@ -1,4 +1,14 @@
-"""Finds people by name and channels by prefix, to show beside search results."""
+"""Finds people by name and channels by prefix, for the search and for suggestions.
+
+Anybody can name anybody, in an ``about`` message; here that is a *claim* about its *subject*. The
+full-text index ``search_names`` has every public claim, even outdated ones, by the message's
+position in the log. So it only gives candidates. A candidate counts if the name still identifies
+them for the *viewer*, the person who searches: it is the viewer's private name for them, the
+displayed public name, or one that ``answers_to`` accepts otherwise.
+
+A *circle* is a group of people who decide together. Its members can have names and profiles there
+that must not be published.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -30,26 +40,32 @@ PEOPLE_MAX = 50
 CLAIMS_MAX = 500
 """The number of newest matching ``about`` messages that are checked for current names."""
 CLAIMS_AT_ONCE = 50
+"""How many of those messages are read at a time, until enough people are found."""
 ID_LETTERS_MIN = 4
-"""The shortest key prefix; anything shorter is treated as a word."""
+"""The shortest text that is tried as the beginning of an id; anything shorter is a word."""
 CHANNELS_MAX = 10
 """The most channels listed."""
 
 
 def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...]:
-    """Return the feeds for an operator's value: ``me``, an id, a name, or a prefix of either."""
+    """Return the feeds that the value of ``author:`` or ``mentions:`` means; empty for nobody.
+
+    The first reading that fits wins: ``me``, a whole id, a whole name, the beginning of a word in a
+    name, or the beginning of an id.
+    """
     if text == "me":
         return (viewer,)
     if is_feed_id(text):
         return (text,)
-    bare = text.removeprefix("@")
-    named = people_named(store, viewer, bare)
-    if any(each.is_exact for each in named):
-        return tuple(each.feed for each in named[:PEOPLE_MAX])
-    called = people_called(store, viewer, bare)
-    if called or len(bare) < ID_LETTERS_MIN:
-        return tuple(called)
-    return tuple(store.log.feeds_with_prefix(bare, PEOPLE_MAX))
+    name = text.removeprefix("@")
+    acquaintances = people_named(store, viewer, name)
+    # If somebody has exactly this name, those with a similar one who compete for it are included.
+    if any(person.is_exact for person in acquaintances):
+        return tuple(person.feed for person in acquaintances[:PEOPLE_MAX])
+    by_beginning = people_called(store, viewer, name)
+    if by_beginning or len(name) < ID_LETTERS_MIN:
+        return tuple(by_beginning)
+    return tuple(store.log.feeds_with_prefix(name, PEOPLE_MAX))
 
 
 def people_called(
@@ -60,99 +76,115 @@ def people_called(
     network: SocialNetwork | None = None,
     limit: int = PEOPLE_MAX,
 ) -> dict[FeedId, str]:
-    """Return the people whose displayed name has words that start with this text.
+    """Return the people with a word in their name that starts with a text, and their names.
 
-    The nearest come first. Of many strangers, only exact and recent names are considered.
-    Blocked people are included; only their messages are hidden.
+    The viewer comes first, then their follows, then others, each sorted by the displayed name. Of
+    many strangers, only exact and recent names are considered. Blocked people are included; only
+    their messages are hidden.
     """
     term = term_of(text, is_beginning=True)
     if not term.text:
         return {}
-    near = network or network_of(store, viewer)
+    network = network or network_of(store, viewer)
     match = match_expression(Query(all_of=((term,),)), {})
     sql = "SELECT rowid FROM search_names WHERE search_names MATCH ? ORDER BY rowid DESC LIMIT ?"
-    numbers = read_numbers(store, sql, match, CLAIMS_MAX)
+    claim_nos = read_numbers(store, sql, match, CLAIMS_MAX)
     matches: dict[FeedId, str] = {}
     checked = 0
-    while checked < len(numbers) and len(matches) < limit:
-        claims = _claims(store, numbers[checked : checked + CLAIMS_AT_ONCE])
-        matches |= _answering(store, near, _subjects(claims, term), term)
+    while checked < len(claim_nos) and len(matches) < limit:
+        claims = _read_claims(store, claim_nos[checked : checked + CLAIMS_AT_ONCE])
+        matches |= _still_named(store, network, _matching_subjects(claims, term), term)
         checked += CLAIMS_AT_ONCE
+    # The index lacks the viewer's private names, and those that connected strangers have sent.
     unindexed = [*private_names(store, viewer).items(), *introduced(store, "name").items()]
-    more = _subjects(unindexed, term)
-    if checked < len(numbers) or len(numbers) == CLAIMS_MAX:
-        # Follows and exact names are found however many newer names match.
-        more += [*near.mine, *feeds_named(store, viewer, text, limit=limit)]
-    matches |= _answering(store, near, more, term)
-    ranked = sorted(matches.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
+    candidates = _matching_subjects(unindexed, term)
+    has_unread_claims = checked < len(claim_nos) or len(claim_nos) == CLAIMS_MAX
+    if has_unread_claims:
+        # The viewer, their follows and exact names are found however many newer names match.
+        candidates += [*network.mine, *feeds_named(store, viewer, text, limit=limit)]
+    matches |= _still_named(store, network, candidates, term)
+    ranked = sorted(matches.items(), key=lambda pair: (network.steps(pair[0]), pair[1].casefold()))
     return dict(ranked[:limit])
 
 
 def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, str]:
-    """Return who is shown by a matching name from a poster request. Such a name is private."""
+    """Return the people whose name in one of the viewer's circles matches, and their names.
+
+    They gave that name when they asked to join, or later. It counts only for somebody who has no
+    better public name. Do not publish it.
+    """
     term = term_of(text, is_beginning=True)
-    subjects = _subjects(all_asked_names(store, viewer).items(), term) if term.text else []
-    shown = asked_names(store, viewer, ranked_names(store, network_of(store, viewer), subjects))
-    return {FeedId(feed): names[0].text for feed, names in shown.items()}
+    subjects = _matching_subjects(all_asked_names(store, viewer).items(), term) if term.text else []
+    names_by_feed = asked_names(
+        store, viewer, ranked_names(store, network_of(store, viewer), subjects)
+    )
+    return {FeedId(feed): names[0].text for feed, names in names_by_feed.items()}
 
 
 def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]:
-    """Return the members of the owner's circles whose name, house number or line matches.
+    """Return the owner's circles, each with its members who match every word of a text.
 
-    Each returned circle has only the profiles that pages may show.
+    A word is looked for in a member's names, and in the house number and line of their profile in
+    the circle. A number must match as a whole, and any other word may be a beginning. Circles
+    without a match are left out, and each returned one has only the profiles that pages may show.
     """
     typed = (term_of(word, is_beginning=not word.isdigit()) for word in text.split())
     terms = [term for term in typed if term.text]
-    found = []
-    for circle in peer.circles.current() if terms else ():
+    if not terms:
+        return []
+    matches = []
+    for circle in peer.circles.current():
         members = circle.remaining()
-        given = peer.circles.names_in(circle)
+        circle_names = peer.circles.names_in(circle)
         names = {
-            feed: f"{face.name or ''} {face.own_name or ''} {given.get(feed, '')}"
+            feed: f"{face.name or ''} {face.own_name or ''} {circle_names.get(feed, '')}"
             for feed, face in faces(peer, peer.id, members).items()
         }
+        # The community includes the circles that continue this one. This circle alone could still
+        # have the profile of somebody who was removed from a later one.
         profiles = peer.circles.community(circle).profiles()
-        lines = {feed: f"{each.place} {each.text}" for feed, each in profiles.items()}
-        said = {feed: f"{names.get(feed, '')} {lines.get(feed, '')}" for feed in members}
-        feeds = [feed for feed in members if all(find_terms(said[feed], [t]) for t in terms)]
+        lines = {feed: f"{profile.place} {profile.text}" for feed, profile in profiles.items()}
+        texts = {feed: f"{names.get(feed, '')} {lines.get(feed, '')}" for feed in members}
+        feeds = [feed for feed in members if all(find_terms(texts[feed], [term]) for term in terms)]
         if feeds:
-            found.append((replace(circle, profiles=profiles), feeds))
-    return found
+            matches.append((replace(circle, profiles=profiles), feeds))
+    return matches
 
 
-def _claims(store: Records, numbers: Sequence[int]) -> list[tuple[str, str]]:
-    """Return the subject and the name of these ``about`` messages."""
-    abouts = [parse_about(read_entry(one).content) for one in store.log.at_numbers(numbers)]
-    return [(each.subject, dict(each.fields).get("name") or "") for each in abouts if each]
+def _read_claims(store: Records, numbers: Sequence[int]) -> list[tuple[str, str]]:
+    """Return the subject and the name of the ``about`` messages at these positions in the log."""
+    abouts = [parse_about(read_entry(stored).content) for stored in store.log.at_numbers(numbers)]
+    return [(about.subject, dict(about.fields).get("name") or "") for about in abouts if about]
 
 
-def _subjects(claims: Iterable[tuple[str, str]], term: Term) -> list[FeedId]:
-    """Return the people to whom a claim gives a matching name."""
-    return [each for each, name in claims if find_terms(name, [term]) and is_feed_id(each)]
+def _matching_subjects(claims: Iterable[tuple[str, str]], term: Term) -> list[FeedId]:
+    """Return the people to whom a claim gives a matching name. Messages and files are left out."""
+    return [subject for subject, name in claims if find_terms(name, [term]) and is_feed_id(subject)]
 
 
-def _answering(
+def _still_named(
     store: Records, network: SocialNetwork, subjects: Sequence[FeedId], term: Term
 ) -> dict[FeedId, str]:
     """Return the displayed name of each subject that has a current name matching the term."""
     return {
         FeedId(subject): names[0].text
         for subject, names in ranked_names(store, network, subjects).items()
-        if any(find_terms(each.text, [term]) and answers_to(names, each.text) for each in names)
+        if any(find_terms(name.text, [term]) and answers_to(names, name.text) for name in names)
     }
 
 
 def channels_beginning(store: Records, text: str) -> list[str]:
     """Return the channels whose names start with a text, sorted by name."""
-    begin = normalize_channel(text)
+    prefix = normalize_channel(text)
     found: list[str] = []
-    while begin is not None and len(found) < CHANNELS_MAX:
-        least = found[-1] if found else begin
+    # A channel has a row for each post. Asking for the next name each time skips those rows.
+    while prefix is not None and len(found) < CHANNELS_MAX:
+        lower_bound = found[-1] if found else prefix
         ((channel,),) = store.views.read(
             f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (constant SQL)
-            (least,),
+            (lower_bound,),
         )
-        if not isinstance(channel, str) or not channel.startswith(begin):
+        if not isinstance(channel, str) or not channel.startswith(prefix):
             break
         found.append(channel)
     return found

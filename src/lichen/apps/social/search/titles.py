@@ -1,6 +1,7 @@
-"""Matches whose title has every word of the query. The search page shows them first.
+"""Moves the matches whose title has every word of the query to the top of the search page.
 
-A question or a gathering is older than the talk about it, so the order of time would put it last.
+A question (a poll) or a gathering is older than the talk about it, so the order of time would put
+it last. The page's JSON form and the method ``social.search`` keep that order.
 """
 
 from collections.abc import Iterable
@@ -18,20 +19,26 @@ TITLES_MAX = 5
 def with_titles_first(
     result: SearchResult, candidates: Iterable[Found], *, is_first_page: bool
 ) -> SearchResult:
-    """Move the candidates whose title matches to the top of the first page, the shortest first."""
+    """Return a page of results with the matching titles first, the shortest at the top.
+
+    ``candidates`` are the page's own matches or, if there are several pages, those of a second
+    search without posts. The caller passes the same for every page. So the first page gains the
+    best titles from later pages, and those pages lose them. A query without words moves nothing.
+    """
     terms = result.query.terms
     titled = [
-        each
-        for each in candidates
-        if terms and all(find_terms(_title(each), [term]) for term in terms)
+        match
+        for match in candidates
+        if terms and all(find_terms(_title(match), [term]) for term in terms)
     ]
-    top = sorted(titled, key=lambda each: len(_title(each)))[:TITLES_MAX]
-    moved = {each.entry.key for each in top}
-    others = [each for each in result.answer.found if each.entry.key not in moved]
-    found = [*top, *others] if is_first_page else others
-    return replace(result, answer=replace(result.answer, found=tuple(found)))
+    top = sorted(titled, key=lambda match: len(_title(match)))[:TITLES_MAX]
+    moved = {match.entry.key for match in top}
+    others = [match for match in result.answer.found if match.entry.key not in moved]
+    matches = [*top, *others] if is_first_page else others
+    return replace(result, answer=replace(result.answer, found=tuple(matches)))
 
 
-def _title(found: Found) -> str:
-    title = found.entry.content.get("title")
-    return title if isinstance(title, str) and found.entry.type != "post" else ""
+def _title(match: Found) -> str:
+    """Return the title in a match's content; empty if it has none or is a post."""
+    title = match.entry.content.get("title")
+    return title if isinstance(title, str) and match.entry.type != "post" else ""
