@@ -1,6 +1,6 @@
 """The warnings that ``lichen block`` prints before it publishes a block.
 
-The *owner* is the person who runs the command. A peer does not pass the owner's messages to
+The *owner* is the person who runs the command. Peers normally do not pass the owner's messages to
 somebody whom the owner blocks in public. That can harm a *circle*, a group of people who decide
 together: its *steward* admits members and counts their answers to questions, and its *deputy* may
 continue it as a new circle. It can also cut off the people whose peers a *host* runs. A private
@@ -42,7 +42,7 @@ class _Preview(msgspec.Struct, frozen=True, rename="camel"):
     lost: list[_Circle]
     """The circles whose steward the other is or was. A removal loses them on this computer."""
     stranded: list[str]
-    """The members of those ``lost`` circles whose steward is the owner."""
+    """The further members of those ``lost`` circles whose steward is the owner."""
     as_steward: list[_Circle] = []
     """The shared circles whose steward the other is."""
     as_deputy: list[_Circle] = []

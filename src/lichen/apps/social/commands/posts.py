@@ -277,7 +277,7 @@ async def reply_command(
 async def _reply_privately(
     session: Session, location: Location, typed: TypedText, warning: str, is_as_written: bool
 ) -> None:
-    """Publish a reply for the readers of a private message, and quote it if it is a post."""
+    """Publish a reply for the readers of a private message, quoting it if its chat shows it."""
     from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
 
     # What the chat does not show, such as a market account, has no thread and cannot be quoted.

@@ -87,7 +87,8 @@ async def _show_person(session: Session, client: "Client", feed: str) -> None:
 async def _show_private(session: Session, client: "Client", location: Location) -> None:
     """Print one private message, and the command that shows its group or conversation."""
     text = f"{_('private')}  {cli.safe_line(location.type, 40)}  {cli.short_id(location.key)}"
-    # Without ``post``, the message is no post or its author is blocked, so only its type is shown.
+    # ``post`` is None for a type that no chat shows, or a blocked author. Then only the type and
+    # the id are printed.
     if location.post:
         post = msgspec.convert(location.post, DecryptedPost)
         text = await render_post(post, Names(client, location.key), session.out)

@@ -140,7 +140,8 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
 async def show_thread(out: Output, client: "Client", request: Thread, since: Since) -> None:
     """Print a public thread, with a line for each missing or hidden message.
 
-    ``lichen show`` uses this too. Raises ApiError.
+    The messages of blocked people get no line, since the peer leaves them out unless ``request``
+    asks for hidden ones. ``lichen show`` uses this too. Raises ApiError.
     """
     names = Names(client)
     async for item in request.stream(client):

@@ -219,6 +219,7 @@ def _post_bumps_in_range(
 
     The range of ``received_no`` includes ``first`` and excludes ``end``.
     """
+    # The index is ordered by feed, role and number. Listing the roles lets SQLite seek the range.
     rows = store.views.read(
         "SELECT thread, max(received_no) AS newest FROM json_each(?) f"
         " CROSS JOIN social_threads INDEXED BY social_threads_by_feed ON feed = f.value"

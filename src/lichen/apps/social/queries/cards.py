@@ -223,8 +223,8 @@ def _visible_sketches(
             row = Row(received_no, feed, is_root=role == BEGINS, is_deleted=bool(is_deleted))
             rows[thread].append(row)
     root_rows = {thread: row for thread, posts in rows.items() for row in posts if row.is_root}
-    # Side threads, and threads whose root is not a post, have no row for their root. Nor has a
-    # thread that is longer than ``CARD_ROWS_MAX``.
+    # Side threads, and threads whose root is not a post, have no row for their root. In a
+    # thread longer than ``CARD_ROWS_MAX``, that row may not have been read.
     stored_roots = store.log.with_marks([thread for thread in rows if thread not in root_rows])
     for thread, newest_no in bumps:
         root: Stored | int | MsgId | None
@@ -350,7 +350,7 @@ def is_mentioned(feed: FeedId, content: JsonValue) -> bool:
 
 
 def without_requests(card: Card, peer: Peer) -> Card | None:
-    """Return a card for the page Home without its requests; None to drop the whole card.
+    """Return a card without its requests, for Home or the owner's profile; None to drop it.
 
     A *request* is a post that somebody unknown addresses to the owner: a mention, or a reply to a
     message of the owner's that is deleted or starts no thread, such as a follow. Known are the

@@ -238,7 +238,7 @@ def _public_contacts(
 def _contact_rows(
     store: Records, of: FeedId, kind: PeopleKind, *, before: int, limit: int
 ) -> list[tuple[SqlValue, ...]]:
-    """Return the other feed and the ``received_no`` of contacts, except that of ``of`` itself."""
+    """Return the other feed and ``received_no`` of each contact of ``of``, except with itself."""
     if kind == "followers":
         return store.views.read(
             "SELECT source, received_no FROM contacts INDEXED BY contacts_by_target"
@@ -314,6 +314,7 @@ def _persons(
         )
         if isinstance(source, int)
     }
+    # For a follower of the viewer, the page and the command say so instead of naming introducers.
     to_look_up = [
         feed for feed in feeds if not introduced[feed] and contact_to_viewer.get(feed) != FOLLOWS
     ]

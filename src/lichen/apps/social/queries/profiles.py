@@ -327,7 +327,7 @@ class _Totals(msgspec.Struct, frozen=True):
     """What has been measured of a feed, from its first message up to ``sequence``."""
 
     cuts: int
-    """The log's count of truncated feeds at that time. If it changes, the totals are void."""
+    """How often the log had truncated any feed by then. If that changes, the totals are void."""
     sequence: int = 0
     size: int = 0
     blobs: frozenset[BlobId] = frozenset()

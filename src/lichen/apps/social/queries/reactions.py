@@ -63,7 +63,7 @@ def reactions(
 def own_vote(store: Records, viewer: FeedId, key: MsgId) -> tuple[int, str] | None:
     """Return the value and expression of the viewer's latest vote on a message.
 
-    A like that was taken back is a vote too. None means that the viewer has never voted on the
+    A like that was taken back is a vote too. None means that the viewer has no public vote on the
     message.
     """
     for value, expression in store.views.read(

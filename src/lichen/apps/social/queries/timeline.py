@@ -120,7 +120,8 @@ def count_fresh(
 
     The viewer's own posts do not count, nor do hidden or muted threads. If ``known`` is given, nor
     do threads that begin with a mention of the viewer by somebody outside it, since the page Home
-    leaves those out. At most ``FRESH_MAX`` threads are examined.
+    leaves those out until it can show a known person's reply. At most ``FRESH_MAX`` threads are
+    examined.
     """
     network = network_of(store, viewer)
     sources = _bump_sources(store, network, show)

@@ -92,7 +92,7 @@ def private_index(
 ) -> Index:
     """Return the index of private messages, whose ``read`` decrypts them.
 
-    ``blocks`` becomes ``Index.hidden``. Its ``read`` takes public messages too. Raises ApiError on
+    That ``read`` takes public messages too. ``blocks`` becomes ``Index.hidden``. Raises ApiError on
     a read-only peer.
     """
 
@@ -515,6 +515,7 @@ def _outdated_abouts(store: Records, entries: Iterable[Entry]) -> set[int]:
         about = parse_about(entry.content)
         if not about:
             continue
+        # Only texts count: a picture and a removed field have no words that could have matched.
         fields = [key for key, value in about.fields if key != "image" and value]
         if fields and not any(
             isinstance(entry.content.get(key), str) for key in _GATHERING_MEMBERS

@@ -105,8 +105,8 @@ async def search_messages(
 ) -> SearchResult | InvalidQuery:
     """Run a search in a thread, once the indexes are ready. See ``run_search`` for the options.
 
-    The wait for the public index is short. So is that for the private one, unless the query is
-    private: then it is complete, and raises ApiError if private messages cannot be read.
+    The wait for each index is short. But a private query waits until the private index is up to
+    date, and raises ApiError if private messages cannot be read.
     """
     # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)

@@ -13,7 +13,7 @@ indexed, because an id leads directly to its page.
 
 A *facet* is a property of a message, such as its author, type or channel. It is indexed as a word
 that nobody can type or write: it starts with a private-use character, which is removed from every
-text. One letter for its kind follows, and then its value in hex, which the tokenizer leaves whole.
+text. One letter for its kind follows, and then any value in hex, which the tokenizer leaves whole.
 """
 
 import hashlib
