@@ -7,7 +7,12 @@ A long task streams its progress, and last its result, which has the member ``do
 are untagged JSON, so ``_type_of`` tells a client which type to decode each as.
 
 The *log* has all stored messages. *Views* are the tables that are built (*folded*) from it, and
-*blobs* are files such as pictures.
+*blobs* are files such as pictures. A *feed* is one author's chain of messages, and a *fork* two
+different messages at one position of it. *Rooms* and *pubs* are servers, and a *host* runs the
+peers of its members.
+
+A ``Record`` sends its fields in camel case, None as null, and leaves out those that are ``UNSET``.
+A command sends a ``PathToWrite`` only if the running peer sees the same place at that path.
 """
 
 from collections.abc import Mapping
@@ -169,6 +174,7 @@ class ViewRow(Record, frozen=True):
     total: int
     rate: float
     """Messages per second."""
+    # The explicit name keeps this member from becoming ``leftS`` in JSON.
     left_s: float | None = msgspec.field(name="left_s")
     """The estimated seconds left, if known."""
     title: str
@@ -219,6 +225,7 @@ class LimitFeeds(OwnRequest[int], forbid_unknown_fields=True):
 
     METHOD = "lichen.feedLimit"
     # Without ``bytes``, the method changes nothing, and so also works on a read-only data folder.
+    # ``POSITIONAL`` lets a caller send the number alone, instead of an object.
     READS = "without arguments"
     POSITIONAL = ("bytes",)
 

@@ -23,6 +23,8 @@ def restore_parts(
     """
     members = None
     for feature in load_features():
+        # ``backup`` is None for a feature that adds nothing to backups.
         if feature.backup is not None:
+            # A part that returns None must not erase the result of an earlier one.
             members = (yield from feature.backup.restore(backup, to, identity)) or members
     return members

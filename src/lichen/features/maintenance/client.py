@@ -9,6 +9,9 @@
 
 A request's ``stream`` works with each of them. It calls ``source`` with the method's name and
 arguments, and gets JSON records. ``is_live`` says whether the client talks to a running peer.
+
+A check has a *depth*: ``quick``, ``chain`` or ``full``. Only a full one verifies every signature.
+A *room* is a server that relays connections, and a *pub* one that stores its members' messages.
 """
 
 import asyncio
@@ -98,7 +101,11 @@ class RepairClient:
                 yield to_json(record)
 
     async def _repair(self, request: api.Fsck) -> AsyncGenerator[api.FsckRecord]:
+        """Yield the peer's check and, if that finds damage, the repair. The result comes last."""
         if not await self._is_known_to_be_damaged():
+            # A repair always begins with a full check, whatever ``request.depth`` says. A shallower
+            # one here could miss damage, such as a bad signature, and so end without repairing. The
+            # request has no ``heal``, which a running peer refuses.
             async for record in api.Fsck("full", request.blobs).stream(self.peer):
                 # This result is not passed on: the repair checks again, and yields its own.
                 if found_damage(record):
@@ -107,6 +114,7 @@ class RepairClient:
             # Nothing is damaged, and the result has been yielded.
             else:
                 return
+        # The repair lock comes first: without it, the peer refuses to step aside.
         with store_errors(), DirectoryLock(self._home.directory, REPAIR_LOCK_FILE):
             yield api.SteppingAside()
             await api.StepAside().call(self.peer)
@@ -126,6 +134,7 @@ class RepairClient:
         try:
             status = await GetStatus().call(self.peer)
         except ApiError as error:
+            # Damage can also keep the peer from reading its own status.
             if error.slug != "damaged":
                 raise
             return True
@@ -168,15 +177,18 @@ async def open_maintenance(
             refuse_unfinished_restore(home.directory)
         yield OfflineMaintenance(home, settings)
         return
+    # A room stores no messages, so its folder normally has no log to check.
     refuse_room(home)
     async with running_peer(home) as client:
         if client is not None:
             yield RepairClient(home, settings, client) if repairs else client
             return
+    # No peer runs. The files of an interrupted restore are incomplete, so they are refused.
     with store_errors():
         refuse_unfinished_restore(home.directory)
     if not (home.directory / LOG_FILE).exists():
-        # A key or settings show that the folder was in use, and is not just the wrong one.
+        # A key or settings show that the folder was in use, and is not just the wrong one. With a
+        # new log, the peer publishes nothing until the owner's own messages have come back.
         if home.secret.exists() or (home.directory / LOCAL_FILE).exists():
             raise ApiError(
                 "damaged",

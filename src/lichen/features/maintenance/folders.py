@@ -41,6 +41,7 @@ def parse_path(typed: str) -> Path:
     # Unlike Path's methods, the functions of os.path do not raise for a long or forbidden name.
     # No path can contain NUL, so that is replaced.
     path = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
+    # A relative path would depend on the peer's working directory.
     if not path.is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
     return path
@@ -67,7 +68,8 @@ def parse_backup_folder(typed: str, data_folder: Path) -> Path:
     """Like ``parse_folder``, for a folder in which a backup outlasts the peer. Blocks.
 
     A command can compare what a path means to it and to the peer. A web page cannot, so the peer
-    judges by its own mounts.
+    judges by its own mounts. A private place is accepted if the data folder is in one too, since
+    the owner then works there as well.
     """
     from lichen.api.shared_paths import is_private_place  # noqa: PLC0415 (slow, and not for --help)
 
@@ -77,13 +79,16 @@ def parse_backup_folder(typed: str, data_folder: Path) -> Path:
         raise ApiError("refused", message, SHARED_STORAGE_HINT)
     if is_private_place(path, data_folder):
         raise _private_place_error(path, data_folder)
+    # Last, so that a private place is not just reported as a folder that does not exist.
     return parse_folder(typed)
 
 
 def refuse_hidden(path: Path, data_folder: Path) -> None:
     """Raise ApiError if the peer's service cannot see what its owner has at a path. Blocks.
 
-    If the data folder is hidden too, the owner works in the same sandbox, and sees the same files.
+    This is for reading a backup, so unlike ``parse_backup_folder``, it accepts what is deleted with
+    a container. If the data folder is hidden too, the owner works in the same sandbox, and sees the
+    same files.
     """
     if is_hidden_from_system(path) and not is_hidden_from_system(data_folder):
         raise _private_place_error(path, data_folder)

@@ -10,6 +10,8 @@ repairs, since that replaces files which it has open. It *steps aside* instead: 
 until ``lichen fsck --heal`` has released the repair lock.
 
 The *log* has all stored messages, and *views* are the tables that are built (*folded*) from it.
+*Blobs* are stored files. The *depths* of a check are quick, chain and full, which alone verifies
+every signature.
 """
 
 import asyncio
@@ -96,7 +98,10 @@ async def backup(service: Service, request: api.BackUp) -> AsyncIterator[Progres
 
 
 def _refuse_without_log(directory: Path) -> None:
-    """Raise ApiError if the log file was deleted while the peer has it open."""
+    """Raise ApiError if the log file was deleted while the peer has it open.
+
+    Checks and backups open the file by its name. Stepping aside would close it, and so lose it.
+    """
     if not (directory / LOG_FILE).exists():
         raise ApiError(
             "damaged",
@@ -127,11 +132,13 @@ async def rebuild(service: Service, request: api.Rebuild) -> AsyncIterator[api.R
             if progress.name in names
         ]
 
+    # This only empties the views. The store then fills them in the background.
     await asyncio.wrap_future(store.rebuild(names))
     folded = asyncio.wrap_future(store.wait_folded(*names))
     while not folded.done():
         yield api.RebuildProgress(rows())
         await asyncio.wait({folded}, timeout=REBUILD_REPORT_S)
+    # Raise the error, if the folding has failed.
     await folded
     yield api.RebuildProgress(rows(), done=True)
 
@@ -150,8 +157,9 @@ async def check(
     a full check records in the log that this is done. For that, or for a repair, the caller must
     hold the folder's lock.
     """
+    # A repair acts on what the check has found, so that must miss nothing.
     depth = Depth.FULL if request.heal else _parse_depth(request.depth)
-    # None chooses the number of threads by the cores.
+    # A throttled check verifies in one thread. None chooses the number of threads by the cores.
     threads = await asyncio.to_thread(SignatureThreads, 1 if is_throttled else None)
     try:
         folder_check = Check(
@@ -164,6 +172,7 @@ async def check(
         )
         async for record in run_steps(folder_check.run(), is_throttled=is_throttled):
             yield record
+        # ``settle_audit`` does nothing after a shallower check, and skips damaged feeds.
         if saves_audit:
             await asyncio.to_thread(settle_audit, directory, folder_check.report)
         healed = None
@@ -172,6 +181,7 @@ async def check(
             async for record in run_steps(repair.run(folder_check.report.damages)):
                 yield record
             healed = repair.result
+        # The report is that of the check before the repair.
         yield api.Checked(report=_check_report(folder_check.report), healed=healed)
     finally:
         await asyncio.to_thread(threads.close)

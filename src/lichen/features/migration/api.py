@@ -92,11 +92,12 @@ class ImportFile(OwnStreamRequest[ImportReport | FolderReport]):
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Return the request for the arguments of a call. Raises ApiError."""
         members = members_in(args, cls.POSITIONAL)
-        # Null or an empty text means the default, too.
+        # Null or an empty text means the default, too. An invalid value gets the error below.
         verify = members.get("verify") or "chain"
         if not isinstance(members.get("path"), str) or verify not in VERIFY:
             raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
         return super().parse([members | {"verify": verify}])
 
     def _type_of(self, record: Mapping[str, JsonValue]) -> type[ImportReport]:
+        # The records are untagged JSON, and only the report of a folder has the member ``step``.
         return FolderReport if "step" in record else ImportReport

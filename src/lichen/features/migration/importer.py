@@ -93,6 +93,7 @@ class FolderImport:
                     # Nothing is saved for a folder without the owner's key.
                     with suppress(StoreClosed):
                         await self._logs.save()
+        # ``differs_from`` is 0 unless the own feed in the old logs has forked from the one here.
         if self._predecessor.differs_from and self.counts.read:
             self._add_warning(
                 N_(
@@ -106,6 +107,8 @@ class FolderImport:
         # itself.
         if self._reads_all and (fork_warning := self._service.predecessors.fork_warning()):
             self._add_warning(fork_warning)
+            # The folder may be an old copy, so publishing waits until two peers confirm the own
+            # feed.
             if self._service.shell.is_guarded:
                 self._add_warning(WAITING)
 
@@ -116,7 +119,9 @@ class FolderImport:
         # Refuse a folder of another network.
         config.refuse_other(service.home.directory)
         # After a complete import, asking again reads the logs from their beginning, to add what is
-        # missing. An interrupted import resumes instead.
+        # missing. An interrupted import resumes instead, at the positions in ``read_to``. With
+        # ``only_new``, a folder that was imported completely is skipped unless its logs have
+        # changed, or our log has lost what was imported.
         if predecessor.is_complete and self._reads_all:
             predecessor.read_to = {}
         elif predecessor.is_complete and predecessor.is_read(service.context):
@@ -146,10 +151,14 @@ class FolderImport:
         """Import the settings that the user has not set in Lichen."""
         service = self._service
         local = self._service.store.local
+        # Hops say up to how many follows away feeds are fetched.
         if config.friends.hops is not None and not HOPS.is_saved(local):
             service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
+        # ``config.local`` is the discovery of peers on the local network.
         if config.local is False and not service.lan.is_chosen:
             await service.set_lan("off")
+        # A pub is a server that stores feeds. ``uses_pubs`` has the peer dial those that messages
+        # name.
         if not config.uses_pubs and not PUBS.is_saved(local):
             service.candidates.set_pubs(False)
         if config.uses_only_tor and not PROXY.is_saved(local):
@@ -184,6 +193,7 @@ class FolderImport:
             counts.percent = 100 * (start + len(batch)) // len(new_blobs)
             yield
         if new_blobs:
+            # ``adopt`` does not flush. This makes the new files durable, once for all of them.
             await asyncio.to_thread(blobs.flush_names)
         counts.percent = 100
 
@@ -202,6 +212,7 @@ class _AddressEntry(msgspec.Struct):
     type: object = None
     name: object = None
     autoconnect: object = None
+    """False if the old peer did not dial the address by itself. Lichen then does not either."""
     defunct: object = None
     """The old peer has given the address up."""
     failure: int | None = None
@@ -227,6 +238,8 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
     had connected to it.
     """
     local = service.store.local
+    # This route refuses private addresses. With the peer's own settings, it would refuse every
+    # address while the peer listens only on loopback.
     public = PublicRoute(service.route, Settings())
     entries: dict[NetAddress, _AddressEntry] = {}
     for name in ADDRESS_FILES:
@@ -262,6 +275,7 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
         # blobs are wanted here and who is in the owner's groups, which an announced one must not.
         source = FROM_IMPORT if entry.source in _ANNOUNCED_SOURCES else FROM_ADDRESS
         local.save_address(SavedAddress(address, target.key, is_dialled, failures, source))
+        # A room relays connections between its visitors. One that is joined already stays as it is.
         if entry.type == "room" and is_dialled:
             name = clean_line(str(entry.name or ""), rooms.NAME_CHARACTERS_MAX)
             joined.setdefault(target.key, rooms.JoinedRoom(target.key, address, name))
@@ -272,6 +286,7 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
 def _read_entries(path: Path) -> Iterator[tuple[NetAddress, _AddressEntry]]:
     """Yield each valid entry of an address book, with its parsed address."""
     data = path.read_bytes()
+    # ``MARK`` is a byte order mark.
     text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
     # A file that overwrote a longer one has the remains of that at its end.
     entries, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")

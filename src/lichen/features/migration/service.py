@@ -50,6 +50,7 @@ async def import_file(
     path = request.path
     counts: ImportCounts
     report_type: type[api.ImportReport]
+    # ``can_import``: the path is a folder with a secret file or a JavaScript peer's log.
     if can_import(Path(path)) or path.endswith(OLD_LOGS):
         from lichen.features.migration.importer import FolderImport  # noqa: PLC0415 (rarely needed)
 
@@ -62,8 +63,9 @@ async def import_file(
         report_type = api.ImportReport
         steps = _read_and_ingest(service, Path(path), counts, verifies_all=request.verify == "all")
     read_error: Exception | None = None
+    # ``cuts`` also counts earlier ones, so the reports subtract this.
     cuts_before = service.store.log.cuts
-    # Folding builds the views, the indexes of the log.
+    # Folding builds the views, the indexes of the log. Holding it leaves that work for later.
     if request.no_views:
         service.store.hold_folding(is_held=True)
     try:
@@ -88,6 +90,7 @@ async def import_file(
             N_("What was read so far is kept; import the file again once it is complete."),
         ) from read_error
     _update_audit(service, counts, cuts_before)
+    # Publishing may be paused, for example because the import has shown a fork of the own feed.
     yield report_type(**asdict(counts), done=True, paused=Pause.of(service.store.pause))
 
 

@@ -48,6 +48,7 @@ REPLACE INTO messages VALUES (
 """
 # The messages of a feed are in order, so with ``ORDER BY rowid`` its latest message wins.
 # In ``contacts``, ``flagged`` counts as a block, and a block ends a follow.
+# ``posts_fts``, the full-text index, has no triggers, so 'rebuild' fills it from ``posts``.
 _DERIVE_TABLES = """
 CREATE INDEX messages_by_author ON messages(author, sequence);
 CREATE INDEX messages_by_type ON messages(type);
@@ -108,6 +109,8 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
 def _apply_revisions(db: apsw.Connection) -> None:
     """Apply edits and deletions to their originals, and remove the texts of the edits."""
     revisions = "SELECT rowid FROM messages WHERE type IN (?, ?, ?, ?) ORDER BY rowid"
+    # The loop updates the table that this query reads, and SQLite leaves undefined what an open
+    # query sees of such changes. So all row ids are fetched before the first update.
     for (rowid,) in db.execute(revisions, (*EDITS, *DELETIONS)).fetchall():
         author, text = db.execute(
             "SELECT author, content FROM messages WHERE rowid = ?", (rowid,)
@@ -121,13 +124,17 @@ def _apply_revisions(db: apsw.Connection) -> None:
             " WHERE key = ? AND author = ? AND change IS NOT 'deleted'",
             (original_key, author),
         ).fetchone()
-        # ``REVISES`` has the types of message to which each type of revision applies.
+        # ``REVISES`` has the types of message to which each type of revision applies. ``revise``
+        # replaces the text for an edit. For a deletion, it leaves little more than the links of the
+        # thread.
         if original and original[0] in REVISES[kind]:
             content = encode_compact(revise(decode_value(original[1].encode()), revision))
             db.execute(
                 "UPDATE messages SET content = ?, change = ? WHERE key = ?",
                 (content, "edited" if kind in EDITS else "deleted", original_key),
             )
+        # An edit keeps only its type and its original's id, even if it was not applied. A message
+        # that names no valid original, or has no text, is no edit, and stays as it is.
         if original_key and kind in EDITS:
             content = encode_compact({"type": kind, ORIGINAL_IN[kind]: original_key})
             db.execute("UPDATE messages SET content = ? WHERE rowid = ?", (content, rowid))
@@ -144,7 +151,9 @@ def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
     if not isinstance(content, dict) or content.get("recps"):
         return ()
     text = encode_compact(content)
-    if "\\ud" in text:  # a lone surrogate would be undecodable for readers of SQLite
+    # JSON can escape half of a UTF-16 pair, a *lone surrogate*, which readers of SQLite could not
+    # decode. ``decode_value`` replaces each with U+FFFD.
+    if "\\ud" in text:
         text = encode_compact(decode_value(text.encode()))
     return (
         str(message["key"]),

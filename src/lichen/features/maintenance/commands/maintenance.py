@@ -79,6 +79,7 @@ async def _maintenance_client(
         open_maintenance,
     )
 
+    # ``session.client`` would set up the logging, but is not used here.
     log_to_stderr("warning")
     async with (
         open_maintenance(
@@ -117,6 +118,7 @@ async def show_progress[Last: Struct](
             out.flush()
         if isinstance(record, Progress):
             now = time.monotonic()
+            # Each stage counts something else, so its rate is measured from its own start.
             if record.stage != stage:
                 stage = record.stage
                 stage_started_at = now
@@ -183,9 +185,13 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     Exit code 0: everything is intact, or was repaired without loss; 14: something is damaged; 3:
     repaired, and messages were set aside.
     """
+    # Without ``--full``, a repair makes a full check anyway. Only an explicit ``--quick``
+    # contradicts that.
     if heal and depth == "quick":
         raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
     out = session.out
+    # "chain" lies between the two flags: every message's text and id, but only each feed's newest
+    # signature. With ``blobs`` None, only a full check reads the pictures.
     request = api.Fsck(depth or "chain", blobs, heal)
     async with _maintenance_client(session, repairs=heal) as client:
         checked = await watch_progress(out, request.stream(client))
@@ -200,6 +206,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
             out.info(_("The peer is running again."))
         elif checked.is_peer_back is False:
             out.warning(_("The peer has not resumed. Start it: lichen start"))
+    # The report describes the folder before any repair.
     if not report.damages:
         return Exit.DONE
     if healed is None:
@@ -232,6 +239,7 @@ def _show_report(out: Output, report: api.CheckReport) -> None:
 
 
 def _describe_damage(damage: api.DamageRow) -> str:
+    # ``phrase`` is the translatable form of the English ``words``, or null.
     problem = WORDS.translate(parse_phrase(damage.phrase) or damage.words)
     place = _PLACE_LABELS.get(damage.place, "")
     if damage.feed and damage.sequence:
@@ -246,6 +254,7 @@ def _show_healed(out: Output, healed: RepairResult) -> None:
     for cut in healed.cuts[:SHOWN_MAX]:
         template = _("{feed} now ends before message {sequence}; peers send the rest again.")
         out.text(template.format(feed=cut.feed, sequence=cut.sequence))
+    # The log was replaced only if it was damaged itself, rather than just a view or a picture.
     if healed.is_log_new:
         counts = _("{kept} messages kept, {aside} set aside, {unread} could not be read.").format(
             kept=WORDS.number(healed.messages),
@@ -257,7 +266,8 @@ def _show_healed(out: Output, healed: RepairResult) -> None:
         out.info(_("The peer rebuilds the views."))
     if healed.kept:
         out.warning(_("Removed data is kept in {path}").format(path=healed.kept))
-    # Own messages may be missing, so publishing waits until peers were asked for them.
+    # Own messages may be missing, and publishing without them would split (fork) the feed. So it
+    # waits until peers were asked for them.
     if healed.is_guarded:
         out.warning(GUARD_WAITS)
 
@@ -328,6 +338,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     out.text(summary)
     if (config := config_path(session.home.directory)).exists():
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
+    # A host runs the peers of others, each in a data folder of its own.
     if session.home.is_host:
         out.warning(
             _("The members that you host are not in it. Only automatic backups include them.")

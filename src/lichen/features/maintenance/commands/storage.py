@@ -1,7 +1,8 @@
 """``storage`` and ``compact``: disk use per feed, the limit per feed, and compaction.
 
-Removing a feed leaves unused space inside the databases. ``storage`` reports how much the log has,
-and ``compact`` gives the space back to the disk.
+The *log* has all stored messages, and a *feed* is one author's. Removing a feed leaves unused space
+inside the databases. ``storage`` reports how much the log has, and ``compact`` gives the space back
+to the disk.
 """
 
 import click
@@ -49,6 +50,7 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
     limit.
     """
     async with session.client() as client:
+        # 0 is a value: it removes the limit. The limit is set first, so that the list reflects it.
         if per_feed is not None:
             await api.LimitFeeds(per_feed).call(client)
         usage = await api.GetDiskUsage(limit).call(client)
@@ -68,6 +70,7 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
         out.text(_("There is no limit per feed."))
     out.flush()
     report_unused(out, usage.unused_bytes)
+    # A pub, a server that stores its members' feeds, has commands of its own for this.
     if usage.feeds and session.home.server_kind == "pub":
         out.info(_("To remove a feed: lichen pub ban ID, then lichen pub delete ID"))
     elif usage.feeds:

@@ -54,8 +54,11 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
     if file is None:
         async with session.client() as client:
             async for message in _exported_messages(client):
+                # ``document`` writes the exact bytes to a pipe, and escapes controls on a terminal.
                 session.out.document(encode_compact(message) + "\n")
         return
+    # With ``--force``, the old file stays until the new one is complete, since ``atomic_file``
+    # writes under a temporary name.
     if not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     with atomic_file(file, is_packed=file.suffix == ".gz") as opened:
@@ -86,7 +89,8 @@ async def _write_database(client: "Client", file: BinaryIO) -> int:
     """Fill the empty temporary ``file`` with the database; return its number of messages."""
     from lichen.features.migration.sqlite_export import write_database  # noqa: PLC0415 (not for --help)
 
-    # Not ``_exported_messages``: the database has a column for ``audited``.
+    # Not ``_exported_messages``: the database has a column for ``audited``. ``write_database``
+    # leaves out the private messages, and opens the file again by its temporary name.
     messages = client.source("createLogStream", {"keys": True, "values": True})
     return await write_database(Path(file.name), messages)
 

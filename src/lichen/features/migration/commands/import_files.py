@@ -7,7 +7,8 @@ with which the data folder is then opened.
 
 A signature that a later message covers may be verified after the import, by the *audit*. Until then
 the message is *unaudited*. If the signature is invalid, the feed is *cut* before it. A *fork* is a
-feed with two different messages at one position.
+feed with two different messages at one position. *Blobs* are files such as pictures, and *views*
+are the indexes that are built from messages.
 """
 
 import contextlib
@@ -68,6 +69,8 @@ async def import_command(
     The folder of ssb-server or another SSB app is imported whole: secret, messages, blobs,
     addresses and settings. It is only read. After an interruption, the same command continues.
     """
+    # A running peer has another working directory. A missing file is refused before any is
+    # imported.
     paths = [
         path if path == _STDIN else Path(absolute_path(path, must_exist=not path.is_dir()))
         for path in files
@@ -95,6 +98,8 @@ async def import_command(
             total.add(report, str(path) if len(paths) > 1 else "")
     if not session.out.is_json:
         _show_total(session.out, total, meter.elapsed_s)
+    # ``report`` is the last one of the last path. A fork of the own feed, for example, pauses
+    # publishing.
     warn_if_paused(session.out, report.paused)
     if any(map(Path.is_dir, paths)):
         start = shell.join(["lichen", "start", *named_home])
@@ -114,8 +119,11 @@ async def import_new_data(session: Session, folder: Path) -> None:
         str(folder), no_views=True, verify=session.settings.verify, only_new=True
     )
     async with session.client() as client:
+        # Opening the client has set the logging up as text. ``warn_or_log`` needs JSON with
+        # ``--json``.
         log.to_stderr("warning", is_json=out.is_json)
         async for report in request.stream(client):
+            # With ``--json``, the meter would write to standard output.
             if not out.is_json and not report.done:
                 meter.show(report, str(folder), 0)
     total.add(report, "")
@@ -311,6 +319,7 @@ def _rejection_text(rejection: Rejection) -> str:
         position = _(
             "{author}: messages {sequence} to {last} are left to other peers to send"
         ).format(author=author, sequence=WORDS.number(sequence), last=WORDS.number(rejection.last))
+    # ``byte`` is the end of its record in an old peer's log, and ``line`` its line in a JSON file.
     elif rejection.byte:
         position = _("before byte {byte}").format(byte=WORDS.number(rejection.byte))
     elif rejection.line:

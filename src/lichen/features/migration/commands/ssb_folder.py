@@ -50,13 +50,15 @@ from lichen.system.drives import data_folder
 async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[Session, str | None]:
     """Import what the old folder has gained, before the peer starts. Raises ApiError.
 
-    Without ``as_ssb_server``, the old folder is the data folder itself. Return the session to start
-    with, and the folder to serve, or None.
+    Without ``as_ssb_server``, this is called only if the data folder has a JavaScript peer's log,
+    and the old folder is then the data folder itself. Return the session to start with, and the
+    folder to serve, or None.
     """
     folder = session.home.directory
     if as_ssb_server:
         require_unix_socket()
         session, folder = _find_served_folder(session)
+    # Raises ApiError if a server answers on the folder's socket.
     refuse_other_server(folder)
     if as_ssb_server:
         session = await _import_keys(session, folder)
@@ -65,7 +67,8 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
         try:
             await import_new_data(session, folder)
         except ApiError as error:
-            # "Locked" means that another process is using the folder.
+            # With ``--as-ssb-server``, the user has asked for the import. "Locked" means that
+            # another process is using the folder.
             if as_ssb_server or error.slug == Exit.LOCKED.slug:
                 raise
             # The user did not ask for this import, and each own message is preceded by another
@@ -84,7 +87,10 @@ def warn_of_copy(out: Output, home: Home) -> None:
 
 
 def refuse_second_pub(home: Home) -> None:
-    """Raise ApiError if a pub would start a second log for its key."""
+    """Raise ApiError if a pub would start a second log for its key.
+
+    A pub is a server that stores its members' feeds. One that has a log already may go on.
+    """
     if not has_log(home.directory) and (other := find_copy(home.directory)):
         hint = _(
             "Start the pub there, with {options}. If nothing was published there, you can delete "
@@ -95,7 +101,10 @@ def refuse_second_pub(home: Home) -> None:
 
 
 def require_unix_socket() -> None:
-    """Raise ApiError on a system where Lichen cannot take the place of ssb-server."""
+    """Raise ApiError on a system where Lichen cannot take the place of ssb-server.
+
+    The programs of ssb-server expect a Unix socket.
+    """
     if not features.REPLACES_SSB_SERVER:
         raise usage_error(_("Taking the place of ssb-server does not work on Windows."))
 
@@ -140,6 +149,7 @@ def _find_served_folder(session: Session) -> tuple[Session, Path]:
     The session has the host and ports of the old config, unless Lichen's own settings name others.
     """
     home = session.home.directory
+    # ``served_folder`` is where this account's programs look for ssb-server, usually ``~/.ssb``.
     folder = home if is_ssb_folder(home) else served_folder()
     default_home = data_folder()
     owner = owner_of(folder)
@@ -196,6 +206,8 @@ async def _import_keys(session: Session, folder: Path) -> Session:
     Lichen's own settings take precedence over those keys. Raises ApiError.
     """
     _refuse_second_log(session.home.directory, folder)
+    # ``caps.shs`` separates one network from another, and ``caps.sign`` is an extra key that some
+    # networks sign with. None leaves the choice to the data folder.
     caps = read_config(folder).caps
     secret = Home(folder).secret
     session = Session(
@@ -212,6 +224,7 @@ async def _import_keys(session: Session, folder: Path) -> Session:
                 # undo.
                 if old_identity.id in read_earlier_ids(session.home.directory):
                     raise _old_key_error(folder)
+                # ``take_identity`` refuses to replace an identity that has a message here.
                 if present_identity or has_log(session.home.directory):
                     await take_identity(session, arrival)
                 else:  # nothing can conflict, so avoid opening the folder twice
@@ -235,6 +248,8 @@ async def prepare_import(session: Session, folder: Path) -> Session:
             f"lichen import {shell.quote(configured_path) if configured_path else '~/.ssb'}",
         )
     session = await _import_keys(session, folder)
+    # Only a folder with the key is the owner's own, whose host and ports Lichen takes over. Those
+    # that Lichen's config file already has stay.
     if Home(folder).secret.exists():
         if warning := warning_about_others(session.home.directory):
             session.out.alert(WORDS.translate(warning))

@@ -3,7 +3,7 @@
 Automatic backups are encrypted, and go daily or weekly to a folder that the owner has chosen. The
 commands only send requests (``api/backups.py``), to the running peer or else to the data folder,
 which they open. A running peer makes the backups by its timer. Without one, ``lichen sync`` calls
-``back_up_if_due``.
+``back_up_if_due``. A backup is *overdue* once it has been due for three more days.
 
 With ``--json``, ``out.value`` prints its first argument instead of the text, and ``out.info`` and
 ``out.warning`` print nothing. Only ``out.alert`` warns scripts too.
@@ -60,6 +60,8 @@ def _show_status(out: Output, status: BackupStatus) -> None:
     if status.folder is None or status.every is None:
         out.value(status, _("Automatic backups are off."))
         out.flush()
+        # While backups are off, a problem is what would prevent them, such as unchecked recovery
+        # words.
         if status.problem:
             out.info(_problem_text(status.problem))
         out.info(_("To turn them on: lichen identity backups set FOLDER"))
@@ -98,6 +100,8 @@ async def set_command(session: Session, folder: Path | None, every: str | None) 
     Only your recovery words open them, so check those first: lichen identity check. Later backups
     are made by the running peer, or by lichen sync.
     """
+    # None keeps the present choice. A running peer has another working directory, and so needs an
+    # absolute path.
     request = api.SetBackups(absolute_path(folder) if folder else None, every)
     async with session.client() as client:
         status = await request.call(client)
@@ -132,7 +136,8 @@ async def off_command(session: Session) -> None:
 async def back_up_if_due(out: Output, client: "Client") -> None:
     """Make a backup if one is due, unless a peer is running, which does that itself.
 
-    A failure is only a warning, so that it does not fail the ``lichen sync`` that calls this.
+    A failure is only a warning, so that it does not fail the ``lichen sync`` that calls this. A
+    backup that is due but may not be made, or has no disk, is reported only once it is overdue.
     """
     if client.is_live:
         return
@@ -142,6 +147,7 @@ async def back_up_if_due(out: Output, client: "Client") -> None:
             if isinstance(record, BackupStatus):
                 if record.is_overdue:
                     out.alert(" ".join(backup_words(record)))
+            # Only a terminal redraws the line. Anywhere else, each record would add a new one.
             elif out.is_error_tty:
                 out.progress(_("Making the backup…"))
     except ApiError as error:

@@ -1,8 +1,9 @@
 """Chooses the backup that ``restore`` or ``identity import`` takes from a folder, and says so.
 
 The *best* backup is the one with most of the owner's messages (``store/maintenance/choice.py``).
-Its date decides only between equals, because clocks can be wrong. The other backups are printed
-too, so that the owner can see what was passed over.
+Its date decides only between equals, because clocks can be wrong. A damaged backup that is newer
+than all others comes first, so that its restore reports the damage and the owner decides. The other
+backups are printed too, so that the owner can see what was passed over.
 
 A *plain* backup is unencrypted, so its manifest can be read without a key. An ``Arrival`` is an
 identity that is about to be imported, with its backup once that is chosen.
@@ -50,6 +51,7 @@ def choose_plain_backup(out: Output, folder: Path) -> Path:
         for path, manifest in manifests.items()
     ]
     ranked = rank(candidates)
+    # Backups that this user may not open can be anybody's. They are listed, but never chosen.
     _print_choice(out, [*ranked, *unreadable_backups(folder)])
     return ranked[0].path
 
@@ -57,6 +59,7 @@ def choose_plain_backup(out: Output, folder: Path) -> Path:
 def _print_choice(out: Output, candidates: Sequence[Candidate]) -> None:
     """Print the chosen backup, which is the first candidate, and the others."""
     chosen, *others = candidates
+    # A single backup is no choice, so ``--json``, which hides ``out.info``, gets no record.
     if not others:
         time = WORDS.moment(chosen.created_ms / 1000)
         out.info(f"{_('Backup of {time}').format(time=time)}: {chosen.path}")

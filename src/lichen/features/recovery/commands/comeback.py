@@ -119,11 +119,13 @@ def _read_arrival(session: Session, path: Path | None, words_file: Path | None) 
         from lichen.features.recovery.commands.choice import choose_backup  # noqa: PLC0415 (slow)
         from lichen.features.recovery.unused_folder import refuse_server  # noqa: PLC0415
 
+        # The key of a room or pub is in use even without a message, so no backup may replace it.
         refuse_server(session.home)
         # Ask for the words only if they are needed: a plain backup may have the secret file.
         try:
             return choose_backup(session.out, ask() if words_file else None, path.absolute())
         except comeback.KeyNeeded as error:
+            # Say why the words are asked for: they decide whose backup is taken.
             if error.message == comeback.SEVERAL_IDENTITIES:
                 session.out.info(error.translate(WORDS)[0])
         return choose_backup(session.out, ask(), path.absolute())
@@ -147,6 +149,7 @@ async def confirm_identity(
     # Looking up the name opens the folder, which would create an identity in an empty one.
     if session.home.secret.exists() and not _is_empty(session):
         name = text_member(await session.call("social.names", {"ids": [feed]}), feed)
+    # ``warning``, unlike ``info``, shows even with ``--quiet``.
     out.warning(_("This is the identity {id}").format(id=f"{feed} {safe_line(name, 60)}".rstrip()))
     if is_confirmed:
         return
@@ -179,7 +182,8 @@ async def take_identity(
     home = session.home
     identity = arrival.identity
     backup = arrival.backup
-    # An empty folder has no identity to replace, so the backup is restored straight into it.
+    # An empty folder has no identity to replace, so the backup is restored straight into it. Only
+    # the key is then left to import.
     if backup is not None and _is_empty(session):
         planned_restore = comeback.restore_of(identity, backup, home.directory)
         warn_after_restore(
@@ -199,8 +203,10 @@ async def take_identity(
             remove_file(home.secret)
         raise
     is_here_and_guarded = status.id == identity.id and status.is_guarded
+    # ``own_sequence`` counts the own messages here. A backup never replaces a log that has any.
     needs_backup = backup and not status.own_sequence
-    # The folder already is as an import would leave it, so no change of identity is needed.
+    # The folder already is as an import would leave it, so no change of identity is needed. Without
+    # ``replaces_guarded``, a guarded key that was here before goes on, and the request refuses it.
     if is_here_and_guarded and (is_first_key or replaces_guarded) and not needs_backup:
         if backup:
             session.out.warning(_("Your messages are here already, so the backup was not used."))
@@ -216,13 +222,17 @@ async def take_identity(
     )
     async with session.client() as client:
         restored = await show_progress(session.out, request.stream(client))
+    # There is no result without a backup, or from a peer of an older release.
     if restored is not None:
         warn_after_restore(session.out, restored)
     await wait_for_identity(session, identity.id)
 
 
 def _is_empty(session: Session) -> bool:
-    """Return whether the data folder has no data, or only that of an interrupted restore."""
+    """Return whether the data folder has no data, or only that of an interrupted restore.
+
+    A restore keeps ``RESTORING_FILE`` there until it ends, and may be repeated over what it left.
+    """
     from lichen.store.maintenance.files import RESTORING_FILE  # noqa: PLC0415 (not for --help)
 
     home = session.home
@@ -270,6 +280,8 @@ async def status_command(session: Session) -> None:
         # ``private`` decrypts the newest own message for the owner. Scripts do not get that text.
         returned = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
         names = Names(client)
+        # ``asked`` are the peers that have sent what they have of the own feed, and ``unaware`` the
+        # connected ones that do not keep it.
         await names.learn([*returned.asked, *returned.unaware])
         status = await status_api.GetStatus().call(client)
     counts = _(
@@ -292,6 +304,7 @@ async def status_command(session: Session) -> None:
     ]
     session.out.value(returned, "\n".join(lines))
     session.out.flush()
+    # ``publishing_words`` says what publishing waits for, and is empty if it is allowed.
     for line in publishing_words(status) or [_("You can publish.")]:
         session.out.info(line)
     for advice in _next_steps(returned, is_running=status.is_running):
@@ -313,6 +326,7 @@ def _describe_answer(peer: str, returned: api.IdentityStatus) -> str:
 def _next_steps(returned: api.IdentityStatus, *, is_running: bool) -> list[str]:
     """Return advice on reaching peers that have the own feed, or on trying other words."""
     advice = []
+    # At least two peers were asked, and no own message came.
     if returned.is_unknown:
         advice += [
             _("Nobody who was asked knows this identity."),
@@ -331,7 +345,8 @@ def _next_steps(returned: api.IdentityStatus, *, is_running: bool) -> list[str]:
             "works too."
         )
     )
-    # The pubs that own messages name are not dialled by themselves while publishing waits.
+    # Pubs are servers that store their members' feeds. Those that own messages name are not dialled
+    # by themselves while publishing waits.
     advice += [f"  lichen connect '{safe_line(address)}'" for address in returned.pubs.values()]
     return advice
 

@@ -21,7 +21,7 @@ POLL_S = 0.1
 async def wait_for_identity(session: Session, feed: str) -> None:
     """Wait until the running peer has restarted as ``feed``, or else finish the change here.
 
-    Raises ApiError after ``RESTART_S_MAX``.
+    ``feed`` is the id of the new identity. Raises ApiError after ``RESTART_S_MAX``.
     """
     from lichen.api.requests.messages import Whoami  # noqa: PLC0415 (slow, and not for --help)
     from lichen.api.socket_client import is_running  # noqa: PLC0415
@@ -33,7 +33,8 @@ async def wait_for_identity(session: Session, feed: str) -> None:
     while time.monotonic() < deadline:
         # While the change is staged, a peer that answers still has the old identity.
         is_restarted = not is_staged(home.directory) and await is_running(home)
-        # If no process holds the folder's lock, ``Whoami`` opens the folder, and so finishes it.
+        # If no process holds the folder's lock, ``Whoami`` opens the folder, and so finishes it. If
+        # it is locked and no restarted peer answers, the peer may still be closing or reopening.
         is_ready = is_restarted or not is_locked(home.directory)
         if is_ready and (await session.ask(Whoami())).id == feed:
             return

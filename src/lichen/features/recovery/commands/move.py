@@ -109,7 +109,8 @@ async def move_command(
             raise ApiError(Exit.NOT_FOUND.slug, texts.NOT_HERE, texts.HOW_TO_FETCH)
         heirs = await move_circles.parse_heirs(client, preview.circles, hand_over)
         names = await move_circles.names_in(client, preview.circles)
-        # A repository can be handed over only by a move with a claim.
+        # ``is_offered`` says that the old key could hand a repository over. A hand-over names both
+        # identities, so only a move with a claim can make one.
         offered_ids = tuple(
             repository.id
             for repository in preview.repositories
@@ -120,6 +121,7 @@ async def move_command(
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
         chosen_ids = offered_ids if hand_over_repos else ()
         text = await _format_preview(preview, names, heirs, chosen_ids, has_claim=has_claim)
+    # ``hosting`` is set if the owner runs the peers of others, whom the move affects too.
     hosting_warnings = texts.fate_of_hosting(preview.hosting) if preview.hosting else []
     if dry_run:
         out.value(preview, "\n".join([text, *map(WORDS.translate, hosting_warnings)]))
@@ -129,10 +131,13 @@ async def move_command(
     show(text)
     if out.is_json and not yes:
         out.line_of_json(preview)
+    # Unlike ``warning``, ``alert`` also reaches a script that uses ``--json``.
     for warning in hosting_warnings:
         out.alert(WORDS.translate(warning))
+    # Nobody can be asked without a terminal, or with ``--json``.
     if not yes and not out.can_ask():
         raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
+    # With ``--yes``, only what the options have named is handed over.
     if not yes:
         undecided = [circle for circle in preview.circles if circle.id not in heirs]
         heirs |= move_circles.ask_heirs(out, undecided, names)
@@ -142,6 +147,8 @@ async def move_command(
     if not yes and not out.confirm(_("Move now?")):
         out.info(_("Nothing was published."))
         return Exit.REFUSED
+    # ``sequence`` is the last old message that the preview has read, so later ones are ignored.
+    # ``digest`` is a hash of the preview's entries.
     move = api.Move(
         lost=choices.lost,
         as_of_ms=choices.as_of_ms,
@@ -154,6 +161,8 @@ async def move_command(
         private=True,
     )
     result = await session.ask(move)
+    # The peer answers before it restarts with the new key. With ``--from``, it has that key
+    # already.
     await wait_for_identity(session, result.new)
     _show_result(out, result, names)
     return Exit.DONE
@@ -179,6 +188,7 @@ async def _format_preview(
     entries = preview.entries
     await names.learn(filter(is_feed_id, (ref for entry in entries for ref in entry.ids())))
     lines = []
+    # The public heading is always printed, and the private one only above entries.
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
         if not is_private or any(entry.is_private for entry in entries):
             lines.append(WORDS.translate(heading))
@@ -192,7 +202,9 @@ async def _format_preview(
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
     await names.learn(feed for task in preview.tasks for feed in task.people)
+    # ``other_tasks`` leaves out the repositories, which get their own lines below.
     lines += _format_tasks(api.other_tasks(preview), preview.old, names)
+    # Debts and other open entries, which stay with the old identity.
     if unsettled := api.unsettled_in(preview):
         lines.append(WORDS.translate(texts.UNSETTLED))
         lines += [f"  {safe_line(WORDS.translate(sentence))}" for sentence in unsettled]
@@ -200,8 +212,11 @@ async def _format_preview(
     lines += _format_repositories(preview.repositories, chosen_ids, has_claim=has_claim)
     # These warnings are about giving up the present key, which a move from a lost one keeps.
     if not preview.is_lost:
+        # ``ignored`` counts the old messages after those that were read, as with ``--as-of``.
         if preview.ignored:
             lines.append(WORDS.translate(texts.IGNORED))
+        # The old key still waits for its own messages, as after a restore, so entries may be
+        # missing.
         if preview.is_guarded:
             lines.append(WORDS.translate(texts.GUARDED))
         lines.append(WORDS.translate(texts.FINAL))
@@ -227,6 +242,7 @@ def _format_tasks(tasks: list[api.MoveTask], old: FeedId, names: Names) -> list[
     """Return the lines about what is not taken over; none if there is no task."""
     rows = []
     for task in tasks:
+        # A task without a name, such as a conversation, is named by its other people.
         name = task.name or ", ".join(names.name(feed) for feed in task.people if feed != old)
         rows.append(f"  {WORDS.gettext(task.label)} {safe_line(name)}".rstrip())
     heading = f"{WORDS.translate(texts.TASKS)}. {WORDS.translate(texts.TASKS_HINT)}"

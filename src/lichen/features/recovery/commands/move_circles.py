@@ -1,14 +1,16 @@
 """The circles in ``identity move``: their new stewards, and what becomes of them.
 
-A new identity is neither steward nor member of the old one's circles. So before the move, the old
-key can hand each circle of which it is the steward to another member, the *heir*.
+A *circle* is a group of people whose *steward* admits and removes its members. A new identity is
+neither steward nor member of the old one's circles. So before the move, the old key can hand each
+circle of which it is the steward to another member, the *heir*.
 ``commands/move.py`` uses this module to read that choice from ``--hand-over`` or a prompt, and to
 print it.
 
-In a ``MoveCircle``, ``candidates`` are the possible heirs, the deputy first. ``obstacles`` has
-those of them who cannot take over yet, because they may lack the circle's newest key or must update
-Lichen. ``heir`` is set once the circle has been handed over. Without a hand-over, the ``deputy``,
-or else any member, can continue it as a new circle.
+In a ``MoveCircle``, ``candidates`` are the possible heirs, the deputy first. There are none if the
+old key is lost or cannot publish. ``obstacles`` has those of them who cannot take over yet, because
+they may lack the circle's newest key or must update Lichen. ``heir`` is set once the circle has
+been handed over. Without a hand-over, the ``deputy``, or else any member, can continue it as a new
+circle.
 """
 
 from collections.abc import Mapping, Sequence
@@ -49,10 +51,12 @@ async def parse_heirs(
     heirs: dict[str, FeedId] = {}
     for name, person in typed_pairs:
         matches = _circles_named(circles, name)
+        # With ``PERSON``, the name of somebody whose move was accepted means their new key.
         heir = FeedId(await resolve_id(client, person, PERSON))
         # The present heir is accepted too, so that an interrupted move can be repeated as typed.
         if len(matches) != 1 or heir not in (matches[0].heir, *matches[0].candidates):
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
+        # Raises ApiError for a candidate with an obstacle.
         texts.check_heir(matches[0], heir)
         heirs[matches[0].id] = heir
     return heirs
@@ -61,6 +65,7 @@ async def parse_heirs(
 def _circles_named(circles: Sequence[MoveCircle], text: str) -> list[MoveCircle]:
     """Return the circles whose id (``%…``) or name is, or begins with, a typed text."""
     if text.startswith("%"):
+        # Ids are printed shortened, with an ellipsis, and may be pasted back like that.
         return [circle for circle in circles if circle.id.startswith(text.removesuffix(ELLIPSIS))]
     return named_as(text, [(circle.name, circle) for circle in circles], takes_prefix=True)
 
@@ -87,6 +92,7 @@ def format_circles(
     lines = []
     for circle in circles:
         heir = heirs.get(circle.id)
+        # The heir chosen now, or else the one of an interrupted move, or else the deputy.
         successor = heir or circle.heir or circle.deputy
         fate = texts.fate_of(
             circle, names.name(successor) if successor else "", is_chosen=bool(heir)
@@ -97,6 +103,7 @@ def format_circles(
         possible_heirs = [heir] if heir else circle.candidates
         if {*circle.without_posters}.intersection(possible_heirs):
             lines.append(f"    {WORDS.translate(texts.OLD_HEIR)}")
+        # While none is chosen, list who cannot take over yet, and the option for those who can.
         if not heir:
             for text, waiting in texts.waiting_heirs(circle):
                 lines.append(f"    {WORDS.translate(text)} {', '.join(map(names.name, waiting))}")

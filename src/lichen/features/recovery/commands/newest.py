@@ -20,7 +20,8 @@ def newest_words(newest: "NewestMessage | None") -> list[str]:
     if newest is None:
         return [_("None of your messages is here.")]
     time = WORDS.moment(newest.timestamp / 1000)
-    # The peer sends the kind as English text, or not at all if it is an older release.
+    # The peer sends the kind, such as "A post", as English text, which ``phrase_of`` makes
+    # translatable. An older release sends none, so the message's id is printed instead.
     kind = WORDS.translate(phrase_of(newest.kind or "")) or newest.key
     return [
         _("Your newest message here is from {time}.").format(time=time),

@@ -46,6 +46,8 @@ from lichen.store.server_files import SERVER_FILES
 
 async def restore_backup(session: Session, path: Path, words_file: Path | None) -> Restored:
     """Restore a backup, or the best one in a folder, and return the result. Raises ApiError."""
+    # A ZIP file must be unpacked first. The key of a room or pub is in use even without a message,
+    # so a server's folder never counts as unused.
     refuse_archive(path)
     refuse_server(session.home)
     unused = unused_identity(session.home)
@@ -55,13 +57,14 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
     # ``path`` may be a whole disk, with the automatic backups in a subfolder that has a marker
     # file.
     path = find_marked(path)
+    # If permissions hide the backups, say so instead of finding none.
     comeback.refuse_closed_folder(path)
     plain_backups = find_plain_backups(path)
     has_several_identities = len({manifest.feed for manifest in plain_backups.values()}) > 1
     if has_several_identities:
         session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
-    # The words open encrypted backups, among them those that a host made of its members. They also
-    # say whose backup to take. A plain backup that is named directly needs none.
+    # The words open encrypted backups, among them those that a host made of the members whose peers
+    # it runs. They also say whose backup to take. A plain backup that is named directly needs none.
     needs_words = path not in plain_backups and (
         has_several_identities or find_backups(path) or has_hosted_backups(path)
     )
@@ -69,6 +72,7 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
         restored = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
     else:
         restored = await _restore_best(session, path, ask_identity(session, words_file), unused)
+    # No such file is written if the backup is of the folder's own identity.
     if unused and (old_secret := session.home.directory / unused_secret_name(unused.id)).exists():
         template = _("This folder had an identity with no message here. Its key is kept in {path}")
         session.out.warning(template.format(path=old_secret))
@@ -77,7 +81,8 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
 
 async def _restore_plain(session: Session, backup: Path, unused: Identity | None) -> Restored:
     """Restore a plain backup. ``unused`` is the identity to replace; None in an empty folder."""
-    # If ``backup`` is no backup at all, the restore or ``read_manifest`` reports that below.
+    # Report missing permissions, which would otherwise look like damage. If ``backup`` is no backup
+    # at all, the restore or ``read_manifest`` reports that below.
     if backup in find_plain_backups(backup):
         with store_errors():
             refuse_unreadable(backup)
@@ -110,6 +115,8 @@ async def _restore_best(
     try:
         return await fill(session, backup, identity)
     except ApiError as error:
+        # An earlier backup may lack messages, so it is taken only if a person agrees, and only
+        # once.
         if error.slug != Exit.DAMAGED.slug or not out.can_ask():
             raise
         if (earlier := earlier_backup(backup, identity)) is None:
@@ -124,6 +131,7 @@ async def _fill_empty(session: Session, backup: Path, identity: Identity) -> Res
     """Restore an identity's backup into an empty data folder, and add its secret file."""
     planned_restore = comeback.restore_of(identity, backup, session.home.directory)
     restored = await watch_progress(session.out, restore(planned_restore, session.home))
+    # Encrypted backups have no secret file, and a plain one need not.
     if not session.home.secret.exists():
         write_secret(session.home, identity)
     return restored
@@ -135,6 +143,7 @@ async def _replace_identity(session: Session, backup: Path, identity: Identity) 
     request = ImportIdentity(encode_secret_file(identity), str(backup), replaces_guarded=True)
     async with session.client() as client:
         restored = await show_progress(session.out, request.stream(client))
+    # The request has only staged the change, which happens when the folder is next opened.
     await wait_for_identity(session, identity.id)
     return restored or _result_from_backup(session, backup, identity)
 

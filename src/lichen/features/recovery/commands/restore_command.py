@@ -6,9 +6,10 @@ is *unused* if its identity has no message there.
 A backup may lack the owner's last messages, and publishing without them would split (fork) the feed
 for good. So a restored peer waits until two others confirm its newest message: the *guard*.
 
-``Restored.server`` is set for a room or a pub. ``Restored.members`` is set for a *host*, whose
-computer also runs the peers of members who have only a phone. A host's *journal* on the backup disk
-has the messages that came after the backup, and is replayed too.
+``Restored.server`` is set for a room or a pub, the two kinds of server. ``Restored.members`` is set
+for a *host*, whose computer also runs the peers of members who have only a phone. A host's
+*journal* on the backup disk has the messages that came after the backup, and is replayed too.
+*Blobs* are stored files, which the output calls pictures.
 
 With ``--json``, the result was already printed as the last record, so only the exit code is added.
 """
@@ -108,18 +109,22 @@ def _show_restored(session: Session, restored: Restored, src: Path) -> None:
         out.warning(_missing_blobs_hint(restored, src))
     if not is_room:
         warn_after_restore(out, restored)
+    # That is so after a plain backup that was made without ``--with-secret``.
     if not session.home.secret.exists():
         template = _("Your secret key was not in it. Put your copy here: {path}")
         out.warning(template.format(path=restored.secret))
     members = restored.members
+    # A server's operator gets other advice in place of that about the guard.
     if restored.server:
         describe_restored_server(out, restored, restored.server)
-    # A host that has moved here with its last backup may be spared the guard.
+    # A host that has moved here with its last backup may be spared the guard, since no later
+    # message can exist.
     elif not (members and members.can_publish):
         out.warning(GUARD_WAITS)
         out.warning(_("Never start the old peer again: one identity on one device."))
     # A host's restore leaves a mark on the backup disk, and the old host stops sending when it sees
-    # that. A planned move is no trial, and an unmarked restore goes unnoticed.
+    # that. A planned move is no trial. No mark is left if the members' folder was not found
+    # (``are_missing``), or if the disk could not be written (``is_unmarked``).
     if (
         members
         and members.reaches_s
@@ -135,6 +140,7 @@ def _show_restored(session: Session, restored: Restored, src: Path) -> None:
 
 def _restored_counts(restored: Restored) -> tuple[int, int]:
     """Return how many messages and feeds are back, with those of a host's journal."""
+    # The manifest counts what was backed up, including messages that could not be read back.
     messages = restored.manifest.messages - restored.messages_unread
     feeds = restored.manifest.feeds
     if journal := restored.members and restored.members.journal:
@@ -150,6 +156,7 @@ def _missing_blobs_hint(restored: Restored, src: Path) -> str:
             "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
         )
         return template.format(path=src / "blobs")
+    # A host's encrypted backups keep their pictures once, in a folder that they share.
     return _("A host's backup needs the folder beside it whose name begins with lichen-files.")
 
 
@@ -168,6 +175,7 @@ def warn_after_restore(out: Output, restored: Restored) -> None:
         out.warning(WORDS.translate(describe_unread(restored.messages_unread)))
     if restored.members and restored.members.has_question:
         out.warning(MEMBERS_WAIT)
+    # A friend link is an invitation: whoever uses it and the owner follow each other.
     if restored.links_closed:
         out.warning(
             _(

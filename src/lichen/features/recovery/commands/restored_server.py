@@ -16,9 +16,14 @@ from lichen.system import shell
 
 
 def describe_restored_server(out: Output, restored: Restored, server: RestoredServer) -> None:
-    """Print the roles and invites that may have ended after the backup, and the next steps."""
+    """Print the roles and invites that may have ended after the backup, and the next steps.
+
+    ``server.staff`` are the people with a role, and ``server.kind`` is "room" or "pub", which is
+    also the name of its command group.
+    """
 
     def command_line(*arguments: str) -> str:
+        # Without ``--home``, the command might reach another data folder than the restored one.
         return shell.join(["lichen", *arguments, "--home", restored.directory])
 
     out.text(_("All browsers are signed out."))

@@ -1,7 +1,8 @@
 """``shares``: give shares of the key to friends, check them, answer a request, and come back.
 
-The secret key is split into *shares*, one for each of some friends, the *keepers*. Any
-``threshold`` of the shares give the key back. The commands belong to three situations:
+The secret key is split into *shares*, one for each of some *friends* (mutual follows), who are then
+the *keepers*. Any ``threshold`` of the shares give the key back. The commands belong to three
+situations:
 
 - ``give``, ``drill``: the owner sends the shares, and checks that the keepers can open them.
 - ``ask``, ``collect``: somebody who has lost their key makes a request, and adds the answers.
@@ -71,6 +72,7 @@ async def status_command(session: Session) -> None:
         await names.learn(
             [*(keeper.id for keeper in keepers), *(kept.owner for kept in state.kept)]
         )
+    # ``given`` is the newest set of the owner's shares. ``kept`` are those held here for others.
     given = state.given
     lines = [WORDS.translate(given.describe()) if given else _("You have not given any shares.")]
     for keeper in keepers:
@@ -79,6 +81,7 @@ async def status_command(session: Session) -> None:
             lines[-1] += (
                 f" ({_('Last answer: {time}').format(time=WORDS.moment(keeper.answered_at))})"
             )
+    # For an owner who runs the peers of others: enough shares open those accounts too.
     if given:
         lines += map(WORDS.translate, host_warnings(session.home))
     if state.kept:
@@ -107,11 +110,14 @@ async def give_command(
     identity = await own_identity(session)
     out = session.out
     async with session.client() as client:
+        # With ``PERSON``, the name of somebody whose move was accepted means their new key.
         ids = [FeedId(await resolve_id(client, friend, PERSON)) for friend in friends]
         state = await api.GetShares().call(client)
+        # A friend who is named twice gets one share.
         keepers = list(dict.fromkeys(ids))
         names = Names(client)
         await names.learn(keepers)
+    # This also refuses keepers who are no friends, and too few or too many of them.
     threshold = share_messages.choose_threshold(keepers, state.friends, threshold)
     lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
     lines += [f"  {names.name(keeper)}" for keeper in keepers]
@@ -156,6 +162,7 @@ async def answer_command(session: Session, friend: str, file: Path | None, yes: 
     keyring = Keyring(await own_identity(session), b"")  # only to decrypt, so no network key
     out = session.out
     async with session.client() as client:
+        # Not ``PERSON``: the share belongs to the old key, even if its owner has moved since.
         owner = await resolve_id(client, friend, FEED)
         state = await api.GetShares().call(client)
         names = Names(client)
@@ -170,6 +177,7 @@ async def answer_command(session: Session, friend: str, file: Path | None, yes: 
     # The friend seems to have a new identity, so somebody else may be after the old key.
     if kept.has_moved:
         out.alert(WORDS.translate(share_requests.MOVED))
+    # ``alert`` shows even with ``--quiet`` or ``--json``.
     out.alert(f"{WORDS.translate(share_requests.IMPOSTOR)}\n  {' '.join(request.words)}")
     question = _("Has {name} read these six words to you?").format(name=names.name(owner))
     _require_agreement(session, question, _("No answer was made."), is_agreed=yes)
@@ -188,12 +196,14 @@ async def ask_command(session: Session, cancel: bool) -> None:
 
     home = session.home
     out = session.out
+    # The folder may not exist yet, and the request's file is as secret as a key.
     make_private_directory(home.directory)
     if cancel:
         share_requests.RequestFile(home).erase()
         out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
         return
     # The recovered key could not replace an identity that has messages here, so refuse at once.
+    # Without a secret file, the status is not asked for, since that would create an identity.
     if home.secret.exists() and (await session.ask(status_api.GetStatus())).own_sequence:
         raise identity_exists(home)
     request = share_requests.RequestFile(home).open()
@@ -251,6 +261,7 @@ async def collect_command(
         out.info(WORDS.translate(answers.describe()))
     if len(collected) > 1:
         out.alert(f"{WORDS.translate(share_requests.MIXED)} (--id ID)")
+    # ``identity`` is None until the answers are enough to give the key.
     if len(collected) != 1 or (identity := collected[0].identity) is None:
         progress_rows: list[JsonValue] = [
             {"id": answers.owner, "count": answers.count, "threshold": answers.threshold}
@@ -261,6 +272,8 @@ async def collect_command(
     await confirm_identity(session, identity.id, is_confirmed=is_confirmed)
     # The owner has just confirmed, so even an identity that waits for its messages is replaced.
     await take_identity(session, comeback.Arrival(identity), replaces_guarded=True)
+    # The answers give the key, so they must not stay. If the import was refused above, they do, and
+    # the command can be repeated.
     request_file.erase()
     await finish_import(session, identity.id)
     return Exit.DONE

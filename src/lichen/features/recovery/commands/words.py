@@ -71,6 +71,8 @@ async def words_command(session: Session, reveal: bool) -> None:
     out = session.out
     print_words(session, await own_identity(session), reveal=reveal)
     out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
+    # These are for an owner who runs the peers of others, and for Android, where removing the app
+    # deletes the key.
     for warning in (*host_warnings(session.home), *key_loss_warnings()):
         out.info(WORDS.translate(warning))
     out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
@@ -106,7 +108,8 @@ def save_words(identity: "Identity", file: Path) -> None:
 def write_down(session: Session, identity: "Identity", title: str) -> None:
     """Show the words in a terminal, and ask for three of them from paper.
 
-    After a wrong answer, it starts again. An empty answer raises ApiError.
+    The commands for hosting use this. After a wrong answer, it starts again. An empty answer raises
+    ApiError. It does not tell the peer that the check was passed.
     """
     out = session.out
     while True:
@@ -153,6 +156,7 @@ async def check_command(session: Session, words_file: Path | None) -> None:
     elif (other := ask_identity(session, words_file)).id != identity.id:
         message = _("These words belong to another identity: {id}").format(id=other.id)
         raise ApiError(Exit.WRONG_KEY.slug, message, _("To see yours: lichen identity words"))
+    # The request names the id, so that the peer refuses it if its identity is another one.
     checked = await session.ask(NoteWordsChecked(identity.id))
     session.out.value(checked, _("Your words are correct."))
 
@@ -190,6 +194,7 @@ def reading_words(session: Session, file: Path | None) -> Iterator[None]:
     """
     # A name of 12 words or more is taken for recovery words: a crypto wallet's can be that few.
     is_phrase = file and len(words.split_words(file.name)) >= min(words.WALLET_COUNTS)
+    # A file that really has such a name is read as usual.
     if is_phrase and not os.path.exists(str(file)):  # noqa: PTH110 (never raises)
         raise usage_error(
             _("Do not give the words as an argument: other programs can read it."),
@@ -214,6 +219,7 @@ def _read_file(file: Path) -> bytes:
 
 def _prompt_for_words(session: Session) -> "Identity":
     """Read lines until there are enough words or a line is empty, then have typos corrected."""
+    # Standard input is a terminal, but standard error is not, or ``--json`` is given.
     if not session.out.can_ask():
         raise usage_error(_("The recovery words are needed, from a file or a pipe."))
     session.out.warning(_("Type or paste the words; they stay hidden. An empty line ends."))
@@ -224,6 +230,7 @@ def _prompt_for_words(session: Session) -> "Identity":
         while (count := sum(map(bool, typed_words))) < words.COUNT:
             if not (line := ask(_word_prompt(count + 1))).strip():
                 break
+            # A line keeps its line break, and may have several words, or all of them.
             typed += line
             typed_words = words.split_words(typed)
         while True:
@@ -231,6 +238,8 @@ def _prompt_for_words(session: Session) -> "Identity":
                 return words.read_words(typed)
             except words.Mistyped as error:
                 session.out.warning(f"{error.translate(WORDS)[0]}\n{_typo_advice(error)}")
+                # Only the words that are not in the list are asked for again. Other errors end the
+                # command.
                 for position in error.places:
                     typed_words[position - 1] = ask(_word_prompt(position)).strip()
                     # An empty line gives up.

@@ -41,12 +41,15 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
         "status": status,
         # Only the recovery words open the backups, so the owner has to check those first.
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
+        # For an owner who runs the peers of others: the backups and words open those too.
         "host_warnings": host_warnings(visit.service.home),
+        # The key is the value for the form, which ``spell_path`` makes valid text; then the label.
         "drives": {spell_path(drive): drive.name for drive in drives},
         "version": _page_version(status, drives),
     }
     page = shown_form(visit, "web/recovery/backups.html", data, error)
     this_system = {
+        # The page then offers no other folder, since Termux has no other.
         "is_in_shared_storage": features.RUNS_IN_TERMUX
         and any(status.folder == str(drive / SHARED_FOLDER) for drive in drives),
         "same_disk_warning": same_disk_warning(),
@@ -81,6 +84,7 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
         case "shared-storage":
             await backups.choose(await asyncio.to_thread(_make_shared_folder), form.get("every"))
             backups.begin()
+        # None keeps the folder, so the interval can change while the disk is unplugged.
         case "every":
             await backups.choose(None, form.get("every"))
         case "now":
@@ -97,6 +101,7 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
 def _make_shared_folder() -> str:
     """Create the folder in a phone's shared storage, and return its path. Raises ApiError."""
     drives = find_drives(is_writable=True)
+    # In Termux, there is no drive until the owner has allowed access to the shared storage.
     if not (features.RUNS_IN_TERMUX and drives):
         raise missing_disk()
     folder = drives[0] / SHARED_FOLDER

@@ -100,6 +100,7 @@ async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the ways back, or why this folder cannot take another identity."""
     drives = await asyncio.to_thread(find_drives)
     data = {
+        # An own message is here, so the page offers no form.
         "is_used": visit.peer.log.received(visit.peer.id) > 0,
         "drives": [*map(spell_path, drives)],
     }
@@ -117,7 +118,9 @@ def _folder_to_suggest(shared_storage: Path) -> str:
     The owner has chosen it with one button, and so does not know its path.
     """
     folder = find_marked(shared_storage)
-    # Lichen puts no plain backup there. Another app could forge one, with a token that it knows.
+    # ``find_marked`` returns its argument unless one subfolder has the marker file of backups.
+    # Lichen puts no plain (unencrypted) backup there. Another app could forge one, with an access
+    # token for the API that it knows.
     if folder == shared_storage or find_plain_backups(folder):
         return ""
     return spell_path(folder)
@@ -139,7 +142,8 @@ async def read_key(visit: OwnVisit) -> Answer:
         arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
     if folder.strip():
         data_folder = visit.service.home.directory
-        # These come first, because ``parse_folder`` might only say that there is no such folder.
+        # These name the cause: a path that the peer's sandbox hides, a ZIP file, or no permission.
+        # They come first, because ``parse_folder`` might only say that there is no such folder.
         await asyncio.to_thread(lambda: refuse_hidden(parse_path(folder), data_folder))
         await asyncio.to_thread(lambda: refuse_archive(parse_path(folder)))
         await asyncio.to_thread(lambda: comeback.refuse_closed_folder(parse_path(folder)))
@@ -158,6 +162,7 @@ def ask_to_confirm(visit: OwnVisit, identity: Identity) -> Answer:
 
 def _keep_and_confirm(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
     """Keep a key in memory, and lead to ``CONFIRM``. Raises ApiError if it cannot be used."""
+    # A guarded identity without a message may be replaced, as after importing the wrong words.
     refuse_if_used(visit.service, replaces_guarded=True)
     # A key that is being taken in stays, and the new one is dropped.
     if not (pending := visit.peer.shared(_Pending)).is_working:
@@ -168,7 +173,8 @@ def _keep_and_confirm(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
 async def show_confirm(visit: OwnVisit) -> Answer:
     """Show whose identity waits and ask whether it runs elsewhere, or show the restore."""
     pending = visit.peer.shared(_Pending)
-    # The key has expired, or the peer has restarted with it and so has a new ``_Pending``.
+    # The key has expired, or the peer has restarted with it and so has a new ``_Pending``. A
+    # guarded peer suggests the restart.
     if (arrival := pending.arrival) is None:
         return Moved(PROGRESS if visit.service.shell.is_guarded else RETURN)
     feed = arrival.identity.id
@@ -178,6 +184,7 @@ async def show_confirm(visit: OwnVisit) -> Answer:
         "backup": arrival.backup and {"path": arrival.backup, "at_s": arrival.created_ms / 1000},
         # The first candidate is the chosen backup.
         "others": arrival.candidates[1:],
+        # The page then says that another identity, which still waits for its messages, is given up.
         "is_replacing": visit.service.shell.is_guarded and feed != visit.peer.id,
         "restoring": await watch_restore(visit),
         "fault": pending.error,
@@ -193,14 +200,18 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
     if visit.form.get("act") == "cancel":
         if pending.task is not None:
             pending.task.cancel()
+            # Wait, so that the restore has removed its files before another one can begin.
             await asyncio.wait([pending.task])
         pending.keep(None)
         return Moved(RETURN)
     # The checkbox has the id that the page showed. Another window may have sent another key since.
     if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
+        # The task can outlive this request. Without a backup there is no progress to show, so the
+        # request waits for the end.
         pending.task = asyncio.create_task(pending.take_in(visit.service, arrival))
         await asyncio.wait([pending.task], timeout=RESTORE_WAIT_S if arrival.backup else None)
-    # ``is_handing_over``: the change is staged, and the peer is about to restart.
+    # ``is_handing_over``: the change is staged, and the peer is about to restart. Otherwise
+    # ``CONFIRM`` shows the progress, the error or the question again.
     return Moved(PROGRESS if visit.service.gate.is_handing_over else CONFIRM)
 
 

@@ -9,8 +9,9 @@ stewards, the *heirs*, and its repositories to the new key. If the old key is *l
 identity is the new one, and the peer first has to fetch the old feed.
 
 The preview takes ``lost`` and ``as-of`` (ignore what was written later, as by a thief) from the
-query. Its form sends them back with the preview's ``sequence`` and ``digest``, and the move is
-refused if the entries have changed since.
+query. Its form sends them back with the preview's ``sequence``, the last old message that was read,
+and ``digest``, a hash of the entries. The move is refused if the entries have changed since. A
+*task* is something that is not taken over, such as a membership.
 """
 
 from typing import TYPE_CHECKING
@@ -54,6 +55,7 @@ async def card(visit: OwnVisit) -> api.MoveResult | None:
 
 def _read_move(visit: OwnVisit) -> api.Move:
     """Return the move that the query or the form asks for. Raises ApiError."""
+    # A GET has only the query. A form that was sent replaces it.
     typed = visit.form or visit.query
     moment = None
     if as_of := typed.get("as-of", "").strip():
@@ -106,6 +108,7 @@ async def show_preview(visit: OwnVisit, form_error: ApiError | None) -> Answer:
         if error.slug != "usage":
             raise
         return await show_lost(visit, error)
+    # The entry "image" is the profile picture, and its text is the id of the file (blob).
     image_id = next((entry.text for entry in preview.entries if entry.id == "image"), None)
     has_image = image_id and visit.peer.blobs.size(BlobId(image_id)) is not None
     # The profile picture is not here, as is likely for a lost identity, so ask peers for it.
@@ -115,20 +118,26 @@ async def show_preview(visit: OwnVisit, form_error: ApiError | None) -> Answer:
     people |= _people_of(preview)
     data = {
         "preview": preview,
+        # ``other_tasks`` leaves out the repositories, which the page lists separately.
         "tasks": api.other_tasks(preview),
+        # Debts and other open entries, which stay with the old identity.
         "unsettled": api.unsettled_in(preview),
         "texts": texts,
         "typed": typed,
         "fault": form_error,
         "people": people,
         "has_image": has_image,
+        # A face is a name and a picture. Pictures of ``unpictured`` are neither shown nor fetched.
         "faces": await visit.peer.faces({preview.old, *people}, unpictured=people),
     }
     return Shown("web/recovery/move.html", data, 400 if form_error else 200)
 
 
 async def show_lost(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
-    """Ask for the id of an identity whose key is lost. The setting ``LOST`` has the last one."""
+    """Ask for the id of an identity whose key is lost.
+
+    The setting ``LOST`` has the id of the last such preview, whose feed the peer fetches.
+    """
     lost = visit.query.get("lost") or visit.service.store.local.setting(LOST) or ""
     return Shown(
         "web/recovery/move_lost.html", {"lost": lost, "fault": fault}, 400 if fault else 200
@@ -136,7 +145,10 @@ async def show_lost(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
 
 
 async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when messages of the lost identity arrive."""
+    """Return a version that changes when messages of the lost identity arrive.
+
+    It counts those whose signatures are verified, since a preview reads no others.
+    """
     lost = visit.service.store.local.setting(LOST)
     return {"version": str(visit.service.store.log.audited(lost) if is_feed_id(lost) else 0)}
 
@@ -144,7 +156,9 @@ async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
 async def submit_move(visit: OwnVisit) -> Answer:
     """Move as previewed. A form that is sent again leads to the result. Raises ApiError."""
     last_move = moves.saved_move(visit.service.context)
-    # A second click must not move the new identity too. A move from a lost key may be repeated.
+    # A second click must not move the new identity too. It is known by the field ``old``, which
+    # still names the identity that was left. A move from a lost key changes no key, and may be
+    # repeated when more old messages have arrived.
     if last_move and not visit.form.get("lost") and visit.form.get("old") == last_move.old:
         return Moved(DONE)
     await moves.move(visit.service, _read_move(visit))

@@ -19,9 +19,11 @@ async def show_overview(visit: OwnVisit) -> Answer:
         "cards": {name: await part.card(visit) for name, part in PARTS.items()},
         # The owner has shown that they have the recovery words.
         "is_checked": is_checked(service.store.local, own_id),
-        # No own message is here, and the peer does not wait for any (``is_guarded``).
+        # No own message is here, and the peer does not wait for any, as it does after an import
+        # (``is_guarded``). The page then offers to take in an existing identity.
         "is_unused": not service.store.log.received(own_id) and not service.shell.is_guarded,
-        # The check of the words leads here with ``?checked``.
+        # The check of the words leads here with ``?checked``. The page then confirms it, if
+        # ``is_checked`` is true too.
         "is_just_checked": "checked" in visit.query,
     }
     return Shown("web/recovery/overview.html", data)

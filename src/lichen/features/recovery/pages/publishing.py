@@ -34,18 +34,23 @@ class Comeback(msgspec.Struct, frozen=True):
     """The progress of getting the own feed back, and the peers that were or could be asked."""
 
     returned: IdentityStatus
+    """What has come back: counts, the newest own message, and what each peer has."""
     people: list[FeedId]
     """The peers that were asked for the own feed, and the other connected ones."""
     offered: dict[FeedId, str]
-    """The addresses to offer for connecting: of peers on the local network, and joined pubs."""
+    """The addresses to offer for connecting: of peers on the local network, and joined pubs.
+
+    A pub is a server that stores its members' feeds.
+    """
     rooms: tuple[tuple[FeedId, str], ...]
-    """The joined rooms, each with its name."""
+    """The joined rooms, each with its name. A room is a server that connects its visitors."""
     is_hidden: bool
     """This peer does not announce itself on the local network, so the page offers that.
 
     False with a proxy, with which the peer cannot announce itself.
     """
     faces: dict[FeedId, Face]
+    """The name and picture of everybody in ``people`` and ``offered``."""
     is_behind: bool
     """A peer reports own messages that are not here."""
     members: RestoredMembers | None
@@ -63,6 +68,7 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
     status = visit.peer.status()
     people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
     offered = dict(status.nearby) | returned.pubs
+    # In the mode "listen", the peer hears others on the local network, but stays silent.
     is_hidden = status.lan_mode == "listen" and not status.has_proxy
     has_computers = bool(visit.service.circle_feeds.computers())
     return Comeback(
@@ -74,6 +80,7 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
         would_be_found=is_hidden and has_computers and not visit.service.lan.allows_beeps,
         faces=await visit.peer.faces([*people, *offered]),
         is_behind=bool(visit.service.shell.core.own_feed.unmet),
+        # The restore has saved this as a setting, so that it outlasts the restart.
         members=msgspec.convert(
             visit.service.store.local.setting(RESTORED), RestoredMembers | None
         ),
@@ -94,7 +101,8 @@ async def publishing_page(
     pause = service.store.pause
     shell = service.shell
     may_show_steps = not (pause or visit.device or is_script)
-    # Peers were asked for the own feed, and none of it came, so the key may be the wrong one.
+    # Peers were asked for the own feed, and none of it came, so the key may be the wrong one. The
+    # steps then stay, even without the guard.
     is_feed_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(
         visit.peer.id
     )
@@ -105,6 +113,7 @@ async def publishing_page(
     data = {
         "pause": pause and {"reason": pause.reason, "words": translate(pause.message)},
         "state": {"text": translate(guard_progress(service.context))} if is_waiting else None,
+        # The sentence to type. It differs for the guard and for each reason of a pause.
         "override": translate(SENTENCES[pause.reason if pause else "guard"]),
         "typed": typed,
         "newest": None if is_script else newest_own(visit.peer, decrypts=True),
@@ -112,9 +121,11 @@ async def publishing_page(
         # here.
         "unheard": await read_unheard(service) if needs_decision and not is_script else None,
         "comeback": comeback,
+        # The open page compares this with ``watch_progress``, and refreshes if they differ.
         "version": digest_of(comeback),
         "faces": comeback.faces if comeback else {},
     }
+    # ``typed`` is set only if the confirmation was wrong.
     return Shown("web/recovery/publishing.html", data, 400 if typed else 200)
 
 

@@ -1,7 +1,8 @@
 """The pages for shares: give and check them, ask for them, and help a friend.
 
-The secret key is split into *shares*, one for each of some friends, the *keepers*. Any
-``threshold`` shares of one *set* give the key back. There is a page for each situation:
+The secret key is split into *shares*, one for each of some *friends* (mutual follows), who are then
+the *keepers*. Any ``threshold`` shares of one *set* give the key back. Shares cannot be taken back,
+so a keeper stays one when the friendship ends. There is a page for each situation:
 
 - ``PATH``: the owner gives a set, or starts a *drill*, in which keepers prove that they can open
   their shares.
@@ -56,6 +57,8 @@ async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show who has the owner's shares, the form to give new ones, and those kept for others."""
     shares = await _read_shares(visit)
     keepers = [keeper.id for keeper in shares.given.keepers] if shares.given else []
+    # A face is a name and a picture. Keepers are added because the page lists them even if they
+    # have stopped being friends.
     faces = await visit.peer.faces(
         {*shares.friends, *keepers, *(kept.owner for kept in shares.kept)}
     )
@@ -65,6 +68,7 @@ async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
         "faces": faces,
         "states": STATES,
         "warnings": WARNINGS,
+        # For an owner who runs the peers of others: enough shares open those accounts too.
         "host_warnings": host_warnings(visit.service.home),
         "version": digest_of(shares.given),
     }
@@ -119,11 +123,13 @@ async def show_recover(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 async def act_on_recover(visit: OwnVisit) -> Answer:
     """Make or cancel the request, add an answer, or use the recovered key. Raises ApiError."""
+    # Each action reads the file and may write it anew, so two at once could lose an answer.
     async with visit.peer.lock("share request"):
         request_file = await asyncio.to_thread(share_requests.RequestFile, visit.service.home)
         match visit.form.get("act"):
             case "ask":
-                # The recovered key could not replace an identity that has messages here.
+                # The recovered key could not replace an identity that has messages here. One that
+                # has none but still waits for them (is *guarded*) is no obstacle.
                 refuse_if_used(visit.service, replaces_guarded=True)
                 await asyncio.to_thread(request_file.open)
             case "cancel":
@@ -132,8 +138,8 @@ async def act_on_recover(visit: OwnVisit) -> Answer:
                 await asyncio.to_thread(request_file.add, visit.form.get("answer", ""))
                 return Moved(f"{RECOVER}#answers")
             case "use":
-                # The answers are grouped by the id that they name. ``identity`` is set once they
-                # are enough.
+                # The answers are grouped by the id that they name, and the form says which id the
+                # person has chosen. ``identity`` is set once that id's answers are enough.
                 for answers in await asyncio.to_thread(request_file.collected):
                     if answers.identity and answers.owner == visit.form.get("owner"):
                         return ask_to_confirm(visit, answers.identity)
@@ -145,6 +151,9 @@ async def help_friend(visit: OwnVisit) -> Answer:
 
     Without a form, it asks for the friend and the request. With those, it shows the request's six
     words. Once the checkbox ``compared`` comes back with the same words, it shows the answer.
+
+    The answer is the kept shares, encrypted for whoever made the request. Nothing is published: the
+    keeper sends the text by hand.
     """
     shares = await _read_shares(visit)
     form = visit.form
@@ -159,6 +168,9 @@ async def help_friend(visit: OwnVisit) -> Answer:
             raise ApiError("usage", N_("Choose who is asking."))  # noqa: TRY301 (shown like the rest)
         if kept is not None:
             request = share_requests.ShareRequest.parse(form.get("request", ""))
+            # The checkbox's value is the six words that the page showed. Comparing it ties the tick
+            # to this very request: one that was changed since has other words, and gets no answer
+            # until the keeper has compared those.
             if form.get("compared") == " ".join(request.words):
                 answer = request.answer(visit.service.keyring, kept, shares.name)
     except ApiError as refusal:

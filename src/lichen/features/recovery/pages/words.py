@@ -39,14 +39,17 @@ async def show_words(visit: OwnVisit) -> Answer:
 
 def _words_page(visit: OwnVisit, **data: object) -> Answer:
     """Render the words' page. ``sheet`` in ``data`` has the words, or None to only explain."""
-    # A host is told that these words also open the accounts of the hosted members.
+    # A host runs the peers of others, and is told that these words open their accounts too.
     data["host_warnings"] = host_warnings(visit.service.home)
+    # On Android, removing the app Termux deletes the key. Elsewhere the list is empty.
     this_system = {"key_loss_warnings": key_loss_warnings()}
     return Shown("web/recovery/words.html", data, template_only=this_system)
 
 
 async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Ask for three words; after an error, for the same ones."""
+    # A refused form names its positions, in the fields ``word-N``. Without a form, three are drawn
+    # at random.
     asked_positions = list(words.answers_in(visit.form))
     positions = (
         asked_positions if len(asked_positions) == words.ASKED_COUNT else words.draw_places()
