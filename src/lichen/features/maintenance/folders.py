@@ -68,8 +68,8 @@ def parse_backup_folder(typed: str, data_folder: Path) -> Path:
     """Like ``parse_folder``, for a folder in which a backup outlasts the peer. Blocks.
 
     A command can compare what a path means to it and to the peer. A web page cannot, so the peer
-    judges by its own mounts. A private place is accepted if the data folder is in one too, since
-    the owner then works there as well.
+    judges by its own mounts. A private place is accepted if the data folder is in one of the same
+    kind, since the owner then works there as well.
     """
     from lichen.api.shared_paths import is_private_place  # noqa: PLC0415 (slow, and not for --help)
 

@@ -185,8 +185,8 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     Exit code 0: everything is intact, or was repaired without loss; 14: something is damaged; 3:
     repaired, and messages were set aside.
     """
-    # Without ``--full``, a repair makes a full check anyway. Only an explicit ``--quick``
-    # contradicts that.
+    # A repair makes a full check even without ``--full``. Only an explicit ``--quick`` contradicts
+    # that.
     if heal and depth == "quick":
         raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
     out = session.out

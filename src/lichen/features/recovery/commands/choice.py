@@ -1,9 +1,10 @@
 """Chooses the backup that ``restore`` or ``identity import`` takes from a folder, and says so.
 
 The *best* backup is the one with most of the owner's messages (``store/maintenance/choice.py``).
-Its date decides only between equals, because clocks can be wrong. A damaged backup that is newer
-than all others comes first, so that its restore reports the damage and the owner decides. The other
-backups are printed too, so that the owner can see what was passed over.
+Its date decides only between equals, because clocks can be wrong. An encrypted backup that is
+damaged has no such count. If it is newer than all intact ones, it comes first, so that its restore
+reports the damage and the owner decides. The other backups are printed too, so that the owner can
+see what was passed over.
 
 A *plain* backup is unencrypted, so its manifest can be read without a key. An ``Arrival`` is an
 identity that is about to be imported, with its backup once that is chosen.

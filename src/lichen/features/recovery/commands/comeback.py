@@ -130,6 +130,8 @@ def _read_arrival(session: Session, path: Path | None, words_file: Path | None) 
                 session.out.info(error.translate(WORDS)[0])
         return choose_backup(session.out, ask(), path.absolute())
     refuse_archive(path)
+    # A path that does not exist gets its own error below, for example if it is the words
+    # themselves.
     if words_file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))
     with reading_words(session, path):

@@ -129,6 +129,7 @@ async def move_command(
     # Even ``--quiet`` must not hide what the owner is asked about. ``warning`` ignores it.
     show = out.info if yes else out.warning
     show(text)
+    # With ``--json``, ``show`` has printed nothing, so the preview comes before the refusal below.
     if out.is_json and not yes:
         out.line_of_json(preview)
     # Unlike ``warning``, ``alert`` also reaches a script that uses ``--json``.
@@ -232,6 +233,8 @@ def _format_entry(entry: api.MoveEntry, names: Names) -> str:
         return " · ".join(filter(None, parts))
     if is_feed_id(entry.subject):
         parts.append(names.name(entry.subject))
+    # The subject is a channel or a field of the profile, for example. The line begins with the id,
+    # so a subject that equals it is not repeated.
     elif entry.subject != entry.id:
         parts.append(entry.subject)
     parts.append(entry.text)

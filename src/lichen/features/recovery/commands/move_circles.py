@@ -92,7 +92,7 @@ def format_circles(
     lines = []
     for circle in circles:
         heir = heirs.get(circle.id)
-        # The heir chosen now, or else the one of an interrupted move, or else the deputy.
+        # The heir chosen now, or else the one who has the circle already, or else the deputy.
         successor = heir or circle.heir or circle.deputy
         fate = texts.fate_of(
             circle, names.name(successor) if successor else "", is_chosen=bool(heir)

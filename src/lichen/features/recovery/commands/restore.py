@@ -131,7 +131,7 @@ async def _fill_empty(session: Session, backup: Path, identity: Identity) -> Res
     """Restore an identity's backup into an empty data folder, and add its secret file."""
     planned_restore = comeback.restore_of(identity, backup, session.home.directory)
     restored = await watch_progress(session.out, restore(planned_restore, session.home))
-    # Encrypted backups have no secret file, and a plain one need not.
+    # The restore of an encrypted backup writes the secret file itself. A plain backup may lack it.
     if not session.home.secret.exists():
         write_secret(session.home, identity)
     return restored

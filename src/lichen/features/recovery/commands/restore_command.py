@@ -109,7 +109,8 @@ def _show_restored(session: Session, restored: Restored, src: Path) -> None:
         out.warning(_missing_blobs_hint(restored, src))
     if not is_room:
         warn_after_restore(out, restored)
-    # That is so after a plain backup that was made without ``--with-secret``.
+    # The key is missing after a plain backup without ``--with-secret``, unless the owner has typed
+    # the words or the folder had that key already.
     if not session.home.secret.exists():
         template = _("Your secret key was not in it. Put your copy here: {path}")
         out.warning(template.format(path=restored.secret))
@@ -124,7 +125,7 @@ def _show_restored(session: Session, restored: Restored, src: Path) -> None:
         out.warning(_("Never start the old peer again: one identity on one device."))
     # A host's restore leaves a mark on the backup disk, and the old host stops sending when it sees
     # that. A planned move is no trial. No mark is left if the members' folder was not found
-    # (``are_missing``), or if the disk could not be written (``is_unmarked``).
+    # (``are_missing``, or no ``reaches_s``), or if the disk could not be written (``is_unmarked``).
     if (
         members
         and members.reaches_s

@@ -49,7 +49,7 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     }
     page = shown_form(visit, "web/recovery/backups.html", data, error)
     this_system = {
-        # The page then offers no other folder, since Termux has no other.
+        # If the backups go to ``SHARED_FOLDER`` on a phone, the page offers no other folder.
         "is_in_shared_storage": features.RUNS_IN_TERMUX
         and any(status.folder == str(drive / SHARED_FOLDER) for drive in drives),
         "same_disk_warning": same_disk_warning(),

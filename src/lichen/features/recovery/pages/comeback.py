@@ -173,8 +173,8 @@ def _keep_and_confirm(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
 async def show_confirm(visit: OwnVisit) -> Answer:
     """Show whose identity waits and ask whether it runs elsewhere, or show the restore."""
     pending = visit.peer.shared(_Pending)
-    # The key has expired, or the peer has restarted with it and so has a new ``_Pending``. A
-    # guarded peer suggests the restart.
+    # The key has expired, or the peer has restarted with it and so has a new ``_Pending``. If the
+    # peer is guarded, it has probably restarted, so show what it waits for.
     if (arrival := pending.arrival) is None:
         return Moved(PROGRESS if visit.service.shell.is_guarded else RETURN)
     feed = arrival.identity.id
@@ -200,7 +200,7 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
     if visit.form.get("act") == "cancel":
         if pending.task is not None:
             pending.task.cancel()
-            # Wait, so that the restore has removed its files before another one can begin.
+            # Until the task has ended, ``is_working`` is true, and a new key would be dropped.
             await asyncio.wait([pending.task])
         pending.keep(None)
         return Moved(RETURN)

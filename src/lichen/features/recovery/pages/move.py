@@ -136,7 +136,7 @@ async def show_preview(visit: OwnVisit, form_error: ApiError | None) -> Answer:
 async def show_lost(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
     """Ask for the id of an identity whose key is lost.
 
-    The setting ``LOST`` has the id of the last such preview, whose feed the peer fetches.
+    The setting ``LOST`` has the lost id that was last previewed. The peer fetches that feed.
     """
     lost = visit.query.get("lost") or visit.service.store.local.setting(LOST) or ""
     return Shown(
@@ -156,9 +156,9 @@ async def watch_lost_feed(visit: OwnVisit) -> JsonValue:
 async def submit_move(visit: OwnVisit) -> Answer:
     """Move as previewed. A form that is sent again leads to the result. Raises ApiError."""
     last_move = moves.saved_move(visit.service.context)
-    # A second click must not move the new identity too. It is known by the field ``old``, which
-    # still names the identity that was left. A move from a lost key changes no key, and may be
-    # repeated when more old messages have arrived.
+    # A second click must not move the new identity too. Its form's field ``old`` still names the
+    # identity that was left. A move from a lost key changes no key, and may be repeated when more
+    # old messages have arrived.
     if last_move and not visit.form.get("lost") and visit.form.get("old") == last_move.old:
         return Moved(DONE)
     await moves.move(visit.service, _read_move(visit))
