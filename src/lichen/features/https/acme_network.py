@@ -44,7 +44,11 @@ class PeerAdapter(BaseAdapter):
         """Keeps ``close`` from missing a request that the thread is just starting."""
 
     def send(self, request: Any, *_args: Any, **_options: Any) -> requests.Response:
-        """Return the response. Raises ApiError, or ``CancelledError`` after ``close``."""
+        """Return the response. Raises ApiError, or ``CancelledError`` after ``close``.
+
+        It blocks until the event loop has the answer. The library's options, such as its timeout,
+        are ignored: the peer's client has its own.
+        """
         body = (request.body or "").encode()
         headers = dict(request.headers)
         with self._lock:
@@ -59,6 +63,7 @@ class PeerAdapter(BaseAdapter):
         response.request = request
         response.url = request.url
         self.wait_s = parse_wait(response.headers.get("retry-after", ""), time.time())
+        # The library sleeps this long before it asks for an order's state again.
         response.headers["retry-after"] = str(int(min(max(self.wait_s, 1), POLL_S_MAX)))
         return response
 
@@ -81,7 +86,7 @@ class Network(client.ClientNetwork):
         self.session.mount("https://", adapter)
 
     def post(self, *args: Any, **options: Any) -> requests.Response:
-        """Send a request, again if its nonce is refused."""
+        """Send a request, again if its nonce is refused. The last attempt's error is raised."""
         for _ in range(NONCE_RETRIES_MAX):
             try:
                 return super().post(*args, **options)

@@ -4,6 +4,9 @@ A ``SiteAddress`` has either the owner's ``domain``, or a ``name`` that a room (
 lends under its own domain and forwards to this peer. HTTPS comes from one of three sources: the
 owner's certificate files, a reverse proxy on this computer, or a certificate that Lichen orders
 from an authority by the ACME protocol.
+
+``Website.configure`` calls ``check_address`` before it uses an address. Nothing here contacts the
+network, and a lent name itself is checked when it is borrowed.
 """
 
 import re
@@ -44,7 +47,11 @@ _is_email = re.compile(r"[\w.+'-]+@[\w-]+(\.[\w-]+)+", re.ASCII).fullmatch
 
 
 def parse_domain(typed: str) -> tuple[str, int]:
-    """Return the host and port of a domain or link, as browsers write them. Raises ApiError."""
+    """Return the host and port of a domain or link, as browsers write them. Raises ApiError.
+
+    An international name becomes ASCII, and a final dot is dropped. ``http://`` is accepted, but
+    the site uses HTTPS all the same, by default on port 443.
+    """
     typed = typed.strip()
     message = N_("{text} is not a domain.", text=typed[:HOST_CHARACTERS_MAX])
     with suppress(ValueError):
@@ -85,11 +92,15 @@ def check_address(address: SiteAddress) -> SiteAddress:
 
 def _check_listener(address: SiteAddress) -> None:
     """Raise ApiError unless the port, interface and proxy fit the kind of address."""
+    # The connections to a lent name come through the room, so this computer does not listen for
+    # them.
     if address.name and (address.port or address.interface or address.is_proxied):
         raise ApiError("usage", N_("A name from a room needs no port, interface or proxy."))
+    # The proxy ends TLS, and passes on plain HTTP, which must not leave this computer.
     if address.is_proxied and (address.certificate or address.interface not in {"", LOOPBACK}):
         message = N_("Behind a proxy, Lichen listens on 127.0.0.1 and uses no certificate.")
         raise ApiError("usage", message)
+    # The default is the port that browsers use, which the proxy has.
     if address.is_proxied and not address.port:
         raise ApiError("usage", N_("Behind a proxy, choose a port with --listen-port."))
     try:
@@ -102,7 +113,7 @@ def _check_order(address: SiteAddress) -> None:
     """Raise ApiError if a certificate for the address cannot be ordered from its authority."""
     if not address.authority.startswith("https://"):
         raise no_authority(address.authority)
-    if host := address.domain.partition(":")[0]:
+    if host := address.domain.partition(":")[0]:  # empty for a lent name, whose room has the domain
         is_private = "." not in host or host.endswith(_PRIVATE_ENDINGS)
         is_numeric = host.rpartition(".")[2].isdigit()  # such as an IPv4 address
         if is_numeric or (is_private and address.authority == LETS_ENCRYPT):
@@ -128,5 +139,8 @@ def no_authority(url: str) -> ApiError:
 
 
 def _absolute(path: str) -> str:
-    """Return a path that does not depend on the working directory. An empty one stays empty."""
+    """Return a path that does not depend on the working directory. An empty one stays empty.
+
+    The address is saved, and a later run of the peer may begin in another directory.
+    """
     return path and str(Path(path).expanduser().absolute())

@@ -1,4 +1,9 @@
-"""The settings and the state of a public site, as parts of other features' requests."""
+"""The settings and the state of a public site, as parts of other features' requests.
+
+The features ``hosting`` and ``devices`` each have such a site. It is at the owner's own domain, or
+at a name that a room (a relay server) lends and forwards. ``address.check_address`` refuses fields
+that do not fit together. The docstrings of the fields go into the API reference.
+"""
 
 from typing import Annotated
 

@@ -13,6 +13,9 @@ By default a certificate is renewed with a third of its lifetime left. The autho
 twice a day when to renew, so that a certificate that it is about to revoke is replaced in time. A
 new certificate waits for the next of these queries. Thus an authority that always asks for renewal
 gets two orders a day at most.
+
+An ApiError's ``slug`` is its kind, and "limit" is that of an authority's rate limit. A periodic
+check keeps its error for the owner to see, and the next one follows after 30 seconds.
 """
 
 import asyncio
@@ -86,7 +89,11 @@ class _Advice(msgspec.Struct, frozen=True):
 
 
 class SiteCertificate:
-    """The certificate for one host name."""
+    """The certificate for one host name.
+
+    With ``address.uses_authority`` it is ordered, and kept with its key in one file in ``folder``.
+    Otherwise the owner has given the files, and renews them.
+    """
 
     def __init__(self, http: HttpClient, folder: Path, address: SiteAddress, host: str) -> None:
         self.validity: Validity | None = None
@@ -139,7 +146,10 @@ class SiteCertificate:
         return min(self._advice.renewal_s, validity.expires_s - left_s)
 
     async def ask_authority(self) -> None:
-        """Ask when to renew, unless that was done recently. A failure is not reported."""
+        """Ask when to renew, unless that was done recently. A failure is not reported.
+
+        A missing or expired certificate is due anyway, so nothing is asked about it.
+        """
         validity = self.validity
         if validity is None or not self.is_valid or not self._address.uses_authority:
             return
@@ -158,7 +168,7 @@ class SiteCertificate:
                 renewal_s = suggested_s
             pause_s = min(max(query.wait_s, QUERY_PAUSE_S), QUERY_PAUSE_S_MAX)
         self._advice = _Advice(time.time(), pause_s, validity, renewal_s)
-        with suppress(ApiError):
+        with suppress(ApiError):  # unsaved advice still holds until the peer stops
             save_json(self._advice_file, self._advice)
 
     async def load(self) -> None:
@@ -209,6 +219,8 @@ class SiteCertificate:
             passed_s = abs(time.time() - last.at_s)  # the clock may have been wrong
             if last.error and last.slug == "limit" and passed_s < last.asked_s:
                 raise _rate_limit_error(last.error, last.asked_s - passed_s)
+            # An attempt without an error was interrupted, or gave a certificate that was due at
+            # once.
             if not is_asked and passed_s < max(last.pause_s, last.asked_s):
                 raise last.error or not_renewed()
             pause_s = min(max(2 * last.pause_s, PAUSE_S_MIN), PAUSE_S_MAX)
@@ -225,13 +237,14 @@ class SiteCertificate:
 
     async def _order(self, attempt: _Attempt) -> bytes:
         """Record an attempt, and return the ordered chain and key in PEM. Raises ApiError."""
-        await require_acme()
+        await require_acme()  # first, since a missing library is no attempt
         from lichen.features.https.order import Order  # noqa: PLC0415 (needs the extra)
         from lichen.features.https.renewal_info import read_certificate_id  # noqa: PLC0415
 
         save_json(self._attempt_file, attempt)
         order = Order(self._http, self._folder, self._address, self._host, self._set_challenge)
         try:
+            # Naming the certificate that is replaced may exempt the order from rate limits.
             return await order.run(read_certificate_id(self._file))
         except ApiError as error:
             is_limit = error.slug == "limit"

@@ -89,7 +89,7 @@ def site_options(function: Callable[..., object]) -> Callable[..., object]:
 
     # Decorators apply from the bottom up, so this keeps the order of ``_OPTIONS`` in the help.
     for option in reversed(_OPTIONS):
-        option(run)
+        option(run)  # click notes the option on the function itself
     return run
 
 
@@ -97,6 +97,8 @@ def ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
     """Ask the user to agree to the authority's terms, and return the address with the answer.
 
     Nothing is asked if they have agreed, if no certificate is ordered, or if no address is given.
+    Without a terminal the answer is no. A no raises nothing here: the peer refuses the address
+    later.
     """
     if (
         address.agrees_to_terms

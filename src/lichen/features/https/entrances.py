@@ -39,8 +39,9 @@ from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 from lichen.words import N_, words_for_browser
 
-# A plain GET whose ``Host`` has a port. No part can hold a line break, so the parts are safe to put
-# into a ``location`` header.
+# A plain GET whose ``Host`` has a port. Without one, a browser's plain request goes to port 80,
+# which is not used. No part can hold a line break, so the parts are safe to put into a ``location``
+# header.
 _match_request = re.compile(
     r"GET (?P<path>/[!-~]*) HTTP/1\.1\r\n(?:[^\r\n]+\r\n)*?"
     r"host: (?P<name>[a-z0-9.-]+)(?P<port>:[0-9]+)\r\n",
@@ -71,10 +72,12 @@ class _Entrance:
 
     def __init__(self, *, is_plain: bool) -> None:
         self.hosts: dict[str, VirtualHost] = {}
+        """The sites here, by their host name without a port."""
         self.stack = AsyncExitStack()
         """Closes everything that belongs to the entrance."""
         if is_plain:
             # A proxy can send requests for several sites on one connection, so they share a server.
+            # It trusts the proxy's headers, which name the visitor's IP address.
             http = HttpServer(self._route, trusts_proxy=True, idle_s_max=limits.SITE_IDLE_S_MAX)
             self.stack.push_async_callback(http.aclose)
             self.pool = ConnectionPool(partial(http.serve, context=None), is_proxied=True)
@@ -96,14 +99,17 @@ class _Entrance:
 
     async def _serve(self, connection: Connection) -> None:
         """Serve a connection with the certificate of the site that its TLS greeting names."""
-        with suppress(OSError):
+        with suppress(OSError):  # the visitor has left, or was too slow with the greeting
             try:
+                # Peeking leaves the greeting in the socket, for the TLS handshake.
                 greeting = await peek_greeting(connection.socket)
             except ValueError:  # no TLS greeting
                 self._redirect_to_https(connection.socket)
                 return
             # Browsers send no name for an IP address, so a site at an IP address gets those.
             host = self.hosts.get(greeting.name or next(filter(is_ip, self.hosts), ""))
+            # There is no context before the first certificate, or for an authority's check that no
+            # order expects.
             if host and (context := host.certificate.context_for(greeting.protocols)):
                 await host.http.serve(connection, context)
             else:
@@ -143,7 +149,7 @@ class Entrances(Part):
             )
         entrance = self._open[place] = self._open.get(place) or self._open_entrance(place)
         entrance.hosts[name] = host
-        async with aclosing(host.http):
+        async with aclosing(host.http):  # ends the site's TLS connections, even at a shared port
             try:
                 yield
             finally:
@@ -161,8 +167,8 @@ class Entrances(Part):
         entrance = _Entrance(is_plain=place.is_plain)
         listener = entrance.stack.enter_context(_listen(place))
         loops = Loops(self._loops)
-        # At the limit, a new connection displaces a stranger's and does not queue. So somebody who
-        # is signed in does not wait behind a flood.
+        # The pool limits the open connections. At the limit, a new one displaces that of a visitor
+        # who is not signed in, and does not queue. So nobody who is waits behind a flood.
         accept = partial(accept_all, listener, entrance.pool, queues=False)
         loops.start("site-listener", N_("Access from phones"), accept)
         entrance.stack.push_async_callback(loops.close)

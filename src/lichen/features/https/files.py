@@ -1,4 +1,8 @@
-"""Reads and writes the files in the folder of a public site: settings, keys and certificates."""
+"""Reads and writes the files in the folder of a public site: settings, keys and certificates.
+
+``website.py``, ``certificate.py`` and ``order.py`` use it. In a PEM file with a chain, the first
+certificate is the site's own. ``cryptography`` is imported late, since that is slow.
+"""
 
 from pathlib import Path
 from typing import NamedTuple
@@ -67,7 +71,10 @@ def save(file: Path, data: bytes) -> None:
 
 
 def save_json(file: Path, value: msgspec.Struct) -> None:
-    """Save a struct. Raises ApiError."""
+    """Save a struct. Raises ApiError.
+
+    Unlike msgspec's JSON, ``encode_setting`` can also hold a path that is not UTF-8.
+    """
     save(file, encode_setting(msgspec.to_builtins(value)).encode())
 
 

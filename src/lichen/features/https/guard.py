@@ -38,7 +38,11 @@ class SiteGuard(Guard):
         await super().__call__(scope, receive, send)
 
     def _object_to(self, scope: Scope) -> str:
-        """Return why a request is rejected, or "" if it is accepted."""
+        """Return why a request is rejected, or "" if it is accepted.
+
+        ``find_objection`` requires the site's ``Host``, and allows another origin only a GET that
+        opens a page. The ``foreign_form`` needs the ``Host`` alone; an empty one matches no path.
+        """
         headers = Headers(scope=scope)
         is_exempt = scope["method"] == "POST" and scope["path"] == self._foreign_form
         if is_exempt and headers.get("host") in self._hosts:
@@ -46,10 +50,10 @@ class SiteGuard(Guard):
         return find_objection(scope["method"], headers, self._hosts, "https")
 
     def _add_headers(self, headers: MutableHeaders) -> None:
-        restrict_caching(headers)
+        restrict_caching(headers)  # "no-store", except for static files and responses with an ETag
         # Certificates are published, so crawlers learn the site's name.
         headers["x-robots-tag"] = "noindex"
-        super()._add_headers(headers)
+        super()._add_headers(headers)  # the security headers that the local pages have too
 
 
 def _plain_cookies(header: bytes) -> bytes:

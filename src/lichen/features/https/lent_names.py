@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 DIALS_MAX = 384  # dials at once for one name: as many tickets as a room keeps open
 RETRY_S = 30.0  # after the room has ended a stream: its operator may have admitted us again
-PAUSE_S = 0.2  # between two streams of tickets, whatever ended the first
+PAUSE_S = 0.2  # between two streams of tickets, whatever ended the first, so the loop cannot spin
 
 Accept = Callable[[socket.socket, str], None]
 """Takes over a non-blocking socket whose next bytes are a TLS greeting, with the visitor's IP."""
@@ -90,7 +90,7 @@ class LentNames(Part):
     async def borrow(self, room: str, label: str) -> LentName:
         """Borrow a name for good, or confirm one that this peer has. Raises ApiError.
 
-        An empty ``room`` means the joined room that lends names.
+        ``room`` is the name, host or id of a joined room. Empty means the one that lends names.
         """
         label = label.strip().lower()
         rooms = self._service.rooms
@@ -104,7 +104,7 @@ class LentNames(Part):
                 answer = await self._context.shell.relays.ask(lender.id, BORROW, label)
             except RefusalError as error:
                 if str(error) not in _REFUSALS:
-                    raise
+                    raise  # ``room_errors`` makes an ApiError that quotes the room
                 raise ApiError(*_REFUSALS[str(error)]) from error
         return _parse_answer(lender.id, label, answer)
 
@@ -130,7 +130,10 @@ class LentNames(Part):
         raise ApiError("not-found", N_("You are in no room that lends names."), hint)
 
     def listen(self, name: LentName, accept: Accept) -> None:
-        """Pass the connections to a name to ``accept``, whenever its room is connected."""
+        """Pass the connections to a name to ``accept``, whenever its room is connected.
+
+        A second call for the name only replaces ``accept``, and keeps the stream of tickets.
+        """
         if name in self._listeners:
             self._listeners[name].accept = accept
         else:
@@ -153,7 +156,11 @@ class LentNames(Part):
 
 
 def _parse_answer(room: FeedId, label: str, answer: object) -> LentName:
-    """Return the name in a room's answer. Raises ApiError unless it begins with the label."""
+    """Return the name in a room's answer. Raises ApiError unless it begins with the label.
+
+    The room chooses the domain and port, but must not give the site another name than the owner
+    chose.
+    """
     with suppress(msgspec.ValidationError):
         loan = msgspec.convert(answer, Loan)
         if loan.host.startswith(f"{label}.") and is_host(loan.host):
@@ -167,6 +174,7 @@ class _Listener:
     def __init__(self, service: "Service", name: LentName, accept: Accept) -> None:
         self.accept = accept
         self.is_reachable = False
+        """The room has confirmed the present stream with ``SERVING``, and so sends tickets."""
         self._service = service
         self._name = name
         self._dials: set[asyncio.Task[None]] = set()
@@ -188,7 +196,7 @@ class _Listener:
     async def _listen_forever(self) -> None:
         while True:
             await self._service.hub.until(self._is_in_room)
-            with suppress(ConnectionError):
+            with suppress(ConnectionError):  # the carrier has been lost meanwhile
                 await self._listen()
             await asyncio.sleep(PAUSE_S)
 
@@ -200,7 +208,7 @@ class _Listener:
         loan = msgspec.to_builtins(Loan(name.host, name.port))
         call = service.shell.relays.open(name.room, SERVE, CallKind.SOURCE, loan)
 
-        # Any event but items ends the stream.
+        # Any event but items ends the stream. None means that the carrier is lost.
         def on_event(event: MuxrpcEvent | None) -> None:
             if isinstance(event, ItemsReceived):
                 for item in event.items:
@@ -247,7 +255,7 @@ class _Listener:
                 log.info("ticket-not-used", name=self._name.host, words=quoted(error))
                 return
             self.accept(sock, ticket.ip)
-            unless_accepted.pop_all()
+            unless_accepted.pop_all()  # the socket belongs to ``accept``, and must stay open
 
     def _room_host_and_port(self, carrier: Link) -> tuple[str, int]:
         """Return the host and port at which this peer dials the room.
@@ -255,6 +263,9 @@ class _Listener:
         A ticket names no address, so the room cannot direct this peer anywhere else.
         """
         address = parse_net_address(self._service.rooms.find(self._name.room).address)
+        # The carrier's other end is where the room listens only if this peer dialled it directly.
+        # If the room dialled (not ``is_client``), that end has a temporary outgoing port. With a
+        # proxy, it is the proxy itself. In both cases the saved address is used.
         is_direct = carrier.is_client and self._service.route.proxy_for(address.host) is None
         if is_direct and carrier.host:  # the carrier's IP needs no look-up, and is known to work
             return carrier.host, carrier.transport.get_extra_info("peername")[1]

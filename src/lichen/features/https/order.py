@@ -7,6 +7,9 @@ The ``acme`` library blocks, so all this runs in a thread.
 The authority checks the name by TLS-ALPN-01 (RFC 8737): it connects to port 443, and expects a
 self-signed certificate that holds the digest of its token. The library lacks that kind of
 challenge, so it is registered here.
+
+The first argument of an ApiError, its ``slug``, is its kind. ``certificate.py`` pauses after any
+failure, but only after "limit" does it also keep the owner from trying again at once.
 """
 
 import asyncio
@@ -77,7 +80,8 @@ class _Client(client.ClientV2):
                 return super()._post(url, replacing, **options)
             except (errors.ConflictError, messages.Error) as error:
                 # Order again without ``replaces``: an interrupted order may have replaced that
-                # certificate already, or the account that ordered it may be lost.
+                # certificate already, or the account that ordered it may be lost. Leaving it out
+                # does not help against a rate limit.
                 if isinstance(error, messages.Error) and error.code == "rateLimited":
                     raise
         return super()._post(url, body, **options)
@@ -97,7 +101,10 @@ class Order:
 
     @property
     def wait_s(self) -> float:
-        """Return the ``Retry-After`` of the authority's last answer, in seconds."""
+        """Return the ``Retry-After`` of the authority's last answer, in seconds; 0 without one.
+
+        After a failure, it can lengthen the pause before the next order.
+        """
         return self._adapter.wait_s
 
     async def run(self, replaces: str = "") -> bytes:
@@ -113,7 +120,7 @@ class Order:
         """Order, and turn the errors of the library and the HTTP client into fitting ApiErrors."""
         try:
             return self._order(replaces)
-        except FAULTS as error:
+        except FAULTS as error:  # the library's errors, and those from a malformed answer
             raise self._explain(error) from None
         except ApiError as error:
             if error.slug == "usage":  # the HTTP client has refused a URL
@@ -124,8 +131,8 @@ class Order:
             raise ApiError(error.slug, message, _LATER) from error
 
     def _order(self, replaces: str) -> bytes:
-        account = _account_key(self._folder / "account.pem")
-        key = _new_key()
+        account = _account_key(self._folder / "account.pem")  # it signs the requests
+        key = _new_key()  # that of the certificate
         acme = self._sign_in(account)
         # Only an authority that supports RFC 9773 knows ``replaces``.
         if "renewalInfo" in acme.directory.to_partial_json():
@@ -138,6 +145,8 @@ class Order:
         chain = x509.load_pem_x509_certificates(
             acme.poll_and_finalize(order).fullchain_pem.encode()
         )
+        # Such a certificate could not be used, and must not replace the saved one. ``_run`` reports
+        # this as an unusable answer.
         if chain[0].public_key() != key.public_key():
             raise ValueError("the certificate is for another key")
         return _encode_pair(chain, key)
@@ -164,6 +173,7 @@ class Order:
         for body in authorization.challenges:
             if isinstance(body.chall, _AlpnChallenge):
                 response, digest = body.chall.response_and_validation(account)
+                # First, since the authority may connect as soon as the challenge is answered.
                 self._present(
                     _challenge_context(self._folder / "challenge.pem", self._host, digest)
                 )
@@ -231,6 +241,7 @@ def _encode_key(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 
 def _encode_pair(chain: list[x509.Certificate], key: ec.EllipticCurvePrivateKey) -> bytes:
+    """Return a chain and its key as one PEM text, so that one write replaces both together."""
     certificates = (certificate.public_bytes(serialization.Encoding.PEM) for certificate in chain)
     return b"".join([*certificates, _encode_key(key)])
 

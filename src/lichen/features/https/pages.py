@@ -13,7 +13,8 @@ from lichen.node.interface.page import Visit
 def read_site_form(visit: Visit, saved: SiteAddress | None = None) -> SiteAddress:
     """Return the address in a form. What only commands can set is taken from ``saved``.
 
-    That is the port, interface, proxy, certificate files, authority and email.
+    That is the port, interface, proxy, certificate files, authority and email. ``saved`` is the
+    site's present address, or None if it has none.
     """
     saved = saved or SiteAddress()
     domain, name, room = (
@@ -28,6 +29,6 @@ def read_site_form(visit: Visit, saved: SiteAddress | None = None) -> SiteAddres
         saved,
         domain=domain,
         name=name,
-        room=room if name else "",
-        agrees_to_terms="site-terms" in visit.form,
+        room=room if name else "",  # a domain with a room would be refused
+        agrees_to_terms="site-terms" in visit.form,  # a checkbox is sent only if it is ticked
     )

@@ -31,7 +31,10 @@ class RenewalQuery:
 
     @property
     def wait_s(self) -> float:
-        """Return the ``Retry-After`` of the authority's last answer, in seconds."""
+        """Return the ``Retry-After`` of the authority's last answer, in seconds; 0 without one.
+
+        It says when to ask again, not when to renew.
+        """
         return self._adapter.wait_s
 
     async def run(self) -> float | None:

@@ -9,6 +9,9 @@ certificate is the owner's or is ordered from an authority; behind a reverse pro
 site listens before it has a certificate, since the authority checks the name by connecting.
 
 A problem with a site never stops the peer: it is reported, and the site tries again.
+
+A site's *origin* is ``https://HOST[:PORT]``. An ApiError has a kind (``slug``), a message, and a
+hint that says what to do. A host runs the peers of other people, who reach them at its site.
 """
 
 import asyncio
@@ -98,6 +101,8 @@ class Site:
             await self.certificate.load()
         if self._stack is None:
             app = SiteGuard(make_app(origin), origin, self._foreign_form)
+            # Behind a proxy the entrance has its own server. This one meets visitors directly, who
+            # could forge a proxy's headers.
             http = HttpServer(app, trusts_proxy=False, idle_s_max=limits.SITE_IDLE_S_MAX)
             host = VirtualHost(app, http, self.certificate)
             stack = AsyncExitStack()
@@ -113,6 +118,7 @@ class Site:
         ``is_asked``: the owner has just set the address, so Lichen's pause after failures is
         skipped.
         """
+        # The authority checks a lent name through the room, so an earlier order would fail.
         if self.settings.lent is not None:
             await self._wait_for_room(self.settings.lent)
         await self.certificate.ask_authority()
@@ -148,7 +154,7 @@ class Site:
             await stack.aclose()
 
     def note(self, error: ApiError) -> None:
-        """Keep an error, and log it if it is new."""
+        """Keep an error. Log it only if it is new, since the checks repeat it."""
         if self.error is None or self.error.message != error.message:
             log.warning("site-problem", reason=str(error.message))
         self.error = error
@@ -221,6 +227,7 @@ class Website:
             return None
         if not site.is_reachable:
             return site.error or _not_forwarded(site.settings.host)
+        # A site can be open and have a problem, such as a failed renewal.
         if site.certificate.is_valid or not self.address.uses_authority:
             return site.error or site.certificate.name_error
         # A certificate has to be ordered, and there is none yet, or it has expired.
@@ -264,6 +271,7 @@ class Website:
 
     async def aclose(self) -> None:
         """Close the site and its connections, and end an order that is under way."""
+        # Before taking the lock, which ``configure`` holds for as long as its order takes.
         change, self._change = self._change, None
         if change is not None:
             change.cancel()
@@ -271,12 +279,15 @@ class Website:
             await self._pause()
 
     async def forget(self) -> None:
-        """Close the site and delete its settings, but not its certificates. Raises ApiError."""
+        """Close the site and delete its settings, but not its certificates. Raises ApiError.
+
+        So the same address needs no new order if it is set again in time.
+        """
         async with self._lock:
             try:
                 if self._file.exists():
                     remove_file(self._file)
-                    flush_folder(self._folder)
+                    flush_folder(self._folder)  # so that a power cut does not bring the site back
             except OSError as error:
                 raise cannot_write(self._folder, error) from error
             await self._pause()
@@ -295,7 +306,7 @@ class Website:
             await site.open(self._make_app)
             await site.complete(is_asked=True)
             save_json(self._file, settings)
-        except BaseException:
+        except BaseException:  # also a cancellation, which must not leave the new site listening
             await site.close()
             raise
         self._site = site
@@ -308,7 +319,11 @@ class Website:
         return SiteSettings(address, lent.host, lent.port, lent)
 
     async def _resume(self) -> None:
-        """Open the site without using the network, and start its periodic checks."""
+        """Open the site without using the network, and start its periodic checks.
+
+        So the caller waits for neither a room nor an authority. The first of those checks contacts
+        them.
+        """
         if self._site is not None and not self._loops.is_running:
             await self._check(self._site, may_order=False)
             self._loops.start(
@@ -316,6 +331,7 @@ class Website:
             )
 
     async def _pause(self) -> None:
+        """Stop the periodic checks, and close the site. ``_resume`` undoes that."""
         await self._loops.close()
         if self._site is not None:
             await self._site.close()
@@ -343,7 +359,7 @@ class Website:
 def site_status(
     origin: str, is_open: bool, problem: ApiError | None, validity: Validity | None = None
 ) -> SiteStatus:
-    """Return the state of a site as a result."""
+    """Return the state of a site as a result of the API. A host's Wi-Fi site uses it too."""
     return SiteStatus(
         origin=origin,
         is_open=is_open,

@@ -4,6 +4,9 @@ An open invitation is a ten-minute broadcast by the steward, who admits a privat
 Requests made with it are handled like those of a poster (a printed link), so the next steps are
 ``lichen poster`` commands. Both sides see a six-digit number, by which the steward recognises who
 asks. The commands' docstrings are their help texts.
+
+``session.ask`` sends a request to the peer. ``out.value`` prints the result: all of it with
+``--json``, else the given text. ``out.info`` goes to standard error.
 """
 
 import shlex
@@ -53,7 +56,10 @@ async def remove_command(session: Session, circle: str) -> None:
 
 
 def _print_invitation(session: Session, invitation: api.InvitationRow) -> None:
-    """Print the state of an invitation. One that is "full" has had too many attempts to ask."""
+    """Print the state of an invitation. Without one, ``expires_s`` is None.
+
+    It is "full" after 100 attempts to ask, which limits an impostor's tries at the six digits.
+    """
     if invitation.expires_s is None:
         status = _("No invitation is open.")
     elif invitation.state == "full":

@@ -9,6 +9,11 @@ feeds.
 Following, joining a circle and signing in act in the owner's name. So a circle link is explained
 first, and a sign-in link needs a flag. The running peer does the work, through the requests of
 ``invites/api.py``. The commands' docstrings are their help texts.
+
+``out.value`` prints the result for scripts: all of it with ``--json``, else the given text.
+``out.info`` and ``out.warning`` go to standard error, and ``--quiet`` hides only the first. Without
+a terminal, ``out.confirm`` answers no. Texts from links are untrusted, and ``clean_line`` makes one
+safe line of them. A circle's steward is the member who admits people.
 """
 
 import shutil
@@ -116,6 +121,7 @@ async def join_command(
     """
     from lichen.features.invites.join import notice_kind, outcome  # noqa: PLC0415 (slow)
 
+    # An invite that was pasted without quotes can arrive as several arguments.
     text = _read_invite_text(" ".join(words))
     invite = parse_invite(text)
     if isinstance(invite, SignIn) and not sign_in:
@@ -123,12 +129,13 @@ async def join_command(
             _("This link signs a browser in to a room's website, in your name."),
             _("If you copied it from your own browser, add --sign-in."),
         )
-    # A circle's site refuses an identity that it believes a host still runs. This says that the
-    # owner has left that host.
+    # A host runs the peers of other people, and its site refuses an identity that it believes a
+    # host still runs. This says that the owner has left that host.
     if moved_out:
         await session.ask(api.NoteMovedOut())
     circle = None
     is_friend_link = isinstance(invite, FriendLink | ShortLink)
+    # The preview reads the link without using it up.
     if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
         is_poster = link.poster_expires_s is not msgspec.UNSET
         if link.circle and is_poster:
@@ -141,6 +148,7 @@ async def join_command(
             await _confirm_circle(session, circle, link.peer, is_sure=yes)
     session.out.info(_("Connecting…"))
     async with session.client() as client:
+        # Without ``joins_circle``, which states the user's consent, a circle link is a friend link.
         joined = await api.Join(text, joins_circle=circle is not None).call(client)
         names = Names(client)
         await names.learn([joined.peer])
@@ -154,7 +162,8 @@ async def join_command(
         session.out.info(message.format(code=code))
     elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
-    # The next two cases have published no follow, since that is public and the user's choice.
+    # The next two cases have published no follow, since that is public and the user's choice:
+    # the web invite of a pub, and a code in a pub's format that has led to a room.
     elif kind == "pub-link":
         session.out.info(f"lichen follow {joined.peer}")
     elif joined.kind == "room" and isinstance(invite, PubInvite):
@@ -200,6 +209,7 @@ async def _confirm_circle(
         else _("This link leads into the public circle “{circle}”.")
     )
     follows_text = _("You will follow {names}. Everybody can see that.")
+    # Somebody who is asked must see what they agree to, even with ``--quiet``.
     tell = out.info if is_sure else out.warning
     tell(circle_text.format(circle=clean_line(circle.name, 80)))
     tell(follows_text.format(names=", ".join(map(names.name, followed))))
@@ -211,6 +221,7 @@ async def _confirm_circle(
 def _read_invite_text(argument: str) -> str:
     """Return the text of standard input for "-", of the named file, or else the argument itself."""
     if argument == "-":
+        # ``is_secret``: the text is not echoed if the command is refused.
         return read_stdin(None, is_secret=True)[:PASTED_CHARACTERS_MAX]
     try:
         with Path(argument).open("rb") as file:
@@ -302,7 +313,7 @@ async def create_command(
         share_history=share_history,
     )
     created = await session.ask(request)
-    short = "" if long else created.short_link
+    short = "" if long else created.short_link  # also empty if no room has stored the link
     link = short or created.link
     out = session.out
     print_link(session, created, link, qr=qr, svg=svg)
@@ -324,7 +335,7 @@ def print_link(
     from lichen.features.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
 
     out = session.out
-    if qr and not out.is_json:
+    if qr and not out.is_json:  # the drawing would spoil the JSON
         lines = qr_lines(link)
         out.raw("\n".join([*lines, ""]).encode())
         # Each line draws two rows of the square code, whose side is odd.
@@ -340,7 +351,7 @@ def _write_file(session: Session, file: Path, text: str) -> None:
 
     Scripts rely on an existing file being replaced, so that is only reported.
     """
-    refuse_reserved_name(file)
+    refuse_reserved_name(file)  # such as NUL on Windows
     try:
         is_replaced = file.is_file() and file.stat().st_size > 0
         file.touch(0o600)  # a new file is private, since whoever has the link can use it

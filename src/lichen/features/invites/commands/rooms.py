@@ -4,6 +4,9 @@ A room is a server that relays connections between peers. Its attendants are the
 it now. A member can be reached through it, while a guest can only reach others, unless the room is
 open to all. An alias is a public link that leads to a member. The commands' docstrings are their
 help texts. An empty ``--room`` means the only joined room.
+
+``out.value`` prints the result: all of it with ``--json``, else the given text. ``person`` gives
+the feed of a row whose name ``print_rows`` looks up for the cells.
 """
 
 import click
@@ -39,7 +42,7 @@ def _room_cells(room: api.RoomState, _names: Names) -> tuple[str, ...]:
     is_present = room.presence == "present"
     role = _("member") if room.is_member else _("guest")
     return (
-        room.id[:9],
+        room.id[:9],  # the start of an id is enough for --room
         room.name,
         role if is_present else _("not connected"),
         WORDS.number(room.attendants) if is_present else "",
@@ -77,6 +80,7 @@ async def who_command(session: Session, room: str) -> None:
     from lichen.features.invites.service import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
     def cells(attendant: api.Attendant, names: Names) -> tuple[str, ...]:
+        # Why this peer is connected to the attendant, or is not.
         reason = WORDS.translate(REASONS[attendant.reason])
         return names.name(attendant.peer), reason, attendant.address
 

@@ -4,6 +4,9 @@
 computer. ``needing_circles`` makes a page wait while the peer catches up on its circles. A
 ``Watch`` is a query that an open page runs again when the log grows, to learn that it should
 change.
+
+``form_page`` gives a path two routes: GET calls the first function, and POST the second. If that
+raises ApiError, the first shows the page again with the error. ``form_action`` is the POST alone.
 """
 
 from lichen.appkit.catch_up import needing_circles
@@ -57,6 +60,7 @@ _EVERYDAY_WATCHES = everyday(
     Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),
+    # Every page runs this one, so it is not run again for mere chat messages.
     Watch("web.asking", links.watch_asking, ignores_chat=True),
     Watch("web.room", rooms.watch_room),
 )

@@ -9,6 +9,11 @@ A list of requests never changes while it is shown, so that nobody is admitted u
 
 Somebody who returns with a new identity would count twice. So they are sent to the page
 ``replacement``, which admits them in place of their old one.
+
+A ``visit`` is one request for a page, and ``Moved`` a redirect. ``OfflineClient`` calls the peer's
+API within this process. If ``answer_requests`` raises ApiError, ``show_requests`` gets it as
+``error``. A request's ``code`` is six digits that its sender sees too, since anybody can claim a
+name.
 """
 
 import asyncio
@@ -52,7 +57,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     if circle.applicants() and not (rows or visit.query or error):
         return Moved(f"{path}/minutes#requests")
     listed = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
-    admitted = visit.query.get("admitted", "")[:3]
+    admitted = visit.query.get("admitted", "")[:3]  # untrusted, and ``SHOWN_MAX`` has three digits
     poster = await api.ShowPoster(circle.id).call(OfflineClient(visit.service))
     data = {
         "circle": circle.id,
@@ -70,7 +75,9 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),
         "applicant_count": len(circle.applicants()),
+        # A sent form means that this is an error or "Tick all", and nobody has just been admitted.
         "admitted_count": int(admitted) if admitted.isdecimal() and not visit.form else 0,
+        # A corrected request has another code, so it changes the version too.
         "version": digest_of([row.code for row in waiting]),
     }
     page = shown_form(visit, "web/invites/admission.html", data, error)
@@ -79,7 +86,8 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "has_poster": bool(circle.posters),
         "is_hidden": not visit.service.lan.allows_beeps,  # members cannot find it on the Wi-Fi
     }
-    return replace(page, template_only=invitation_data)  # null in the page's JSON form
+    # Scripts can fetch a page's ``data`` as JSON, where these values are null.
+    return replace(page, template_only=invitation_data)
 
 
 def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[str]:
@@ -87,7 +95,7 @@ def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[st
 
     "Tick all" covers those whom the form listed, and nobody who has asked since. A single request
     is ticked at first, unless it is left over from an answer, has a namesake, or its sender was
-    removed.
+    removed. Otherwise the ticks of the sent form stay, as after an error.
     """
     if visit.form.get("act") == "all":
         return set(visit.form.get("shown", "").split())
@@ -100,13 +108,14 @@ def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[st
 async def answer_requests(visit: OwnVisit) -> Answer:
     """Admit or decline the ticked people, or show the page again with all ticked.
 
-    Whoever may have been a member before is not admitted yet, unless the form says ``as-new``. The
-    steward is led to the page ``replacement`` for the first of them.
+    Somebody may have been a member before if they say so, or have a name like that of a present or
+    former member. They are not admitted yet, unless the form says ``as-new``. The others are, and
+    the steward is then led to the page ``replacement`` for the first of the rest.
     """
     circle_id = circle_at(visit)
     people = ticked(visit)
     act = visit.form.get("act")
-    if act not in {"admit", "decline"}:
+    if act not in {"admit", "decline"}:  # the button "Tick all"
         return await show_requests(visit, None)
     if not people:
         raise ApiError("usage", N_("Tick at least one person."))
@@ -146,11 +155,12 @@ def _replacement_path(circle_id: MsgId, row: api.PosterRequestRow, admitted_coun
 async def watch_requests(visit: OwnVisit) -> JsonValue:
     """Return a notice if the waiting requests are not those of the page's ``version``.
 
-    The poster's page sends no version, and is told how many people wait.
+    An open page repeats this query when messages arrive, and hides the notice for None. The
+    poster's page sends no version, and is told how many people wait.
     """
     circles = visit.peer.circles
     circle_id = message_in(visit.query.get("circle", ""))
-    await circles.folded()
+    await circles.folded()  # wait briefly until the newest messages are indexed
     circle = await asyncio.to_thread(circles.get, circle_id) if circle_id else None
     waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []
     if not waiting:

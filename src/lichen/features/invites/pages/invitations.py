@@ -5,6 +5,7 @@ join a private circle. The ``watch_`` functions are queries that an open page re
 element when a ``version`` changes, shows a ``text``, and hides the element for null.
 
 The templates ``own_invitation.html`` and ``nearby_invitations.html`` are parts of other pages.
+``OfflineClient`` calls the peer's API within this process, and ``Moved`` is a redirect.
 """
 
 import asyncio
@@ -38,7 +39,10 @@ async def watch_own(visit: OwnVisit) -> JsonValue:
 
 
 async def watch_own_line(visit: OwnVisit) -> JsonValue:
-    """Return until when the owner's invitation is open, or null once it has ended."""
+    """Return until when the owner's invitation is open, or null once it has ended.
+
+    This is for the one-line reminder on other pages, while ``watch_own`` is for the form.
+    """
     circle_id = message_in(visit.query.get("circle", ""))
     invitation = visit.peer.own_invitation(circle_id) if circle_id else None
     if invitation is None:
@@ -59,8 +63,8 @@ async def ask_nearby(visit: OwnVisit) -> Answer:
     application = await request.call(OfflineClient(visit.service))
     network = visit.peer.public_network
     joined_circles = await asyncio.to_thread(visit.peer.circles.joined)
-    # Somebody without the public network or any circle keeps the typed name as their own. It is not
-    # published in public.
+    # Somebody without any circle, who has turned the public network off, keeps the typed name as
+    # their own. It is for this computer and their private circles, and is not published in public.
     if not (network.is_on() or joined_circles):
         await network.keep_name(application.name)
     return Moved(waiting_path(application.circle))

@@ -10,6 +10,10 @@ circle, and has its own form. A room is a relay server, and a pub one that store
 
 ``visit.device`` means that a paired phone sends the request. It must not make the peer dial a new
 private address. ``visit.peer.host`` means that the owner's peer runs on somebody else's computer.
+
+``Shown`` renders a template, and ``Moved`` redirects. In the data of ``join.html``, ``asks`` says
+what is to be confirmed, ``fault`` is an error, and ``back`` the page to return to. A circle's
+steward is the member who admits people.
 """
 
 import asyncio
@@ -89,26 +93,29 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         return Shown("web/invites/join.html", data)
     try:
         invite = join.read_invite(text)
+        # The poster of a host on a Wi-Fi is at a private address, which even opening it would call.
         if visit.device and not visit.peer.host:
             refuse_wifi_poster(invite)
         # Opening contacts the link's server. Only a form may cause that, not a mere visit.
         opened = await join.open_invite(visit.service, invite) if may_act else invite
+        # A poster is known only once it is opened, so a GET first shows its link like any other.
         if (
             isinstance(invite, ShortLink)
             and isinstance(opened, invites.FriendLink)
             and opened.poster
         ):
             return await _ask_with_poster(visit, opened, invite)
+        # An invite that needs no confirmation, such as a room's, is used by the first POST.
         if not (may_act and visit.form.get("confirmed")):
             confirmation = await _confirmation_data(visit, opened)
             if confirmation or not may_act:
                 return Shown("web/invites/join.html", data | confirmation)
-        # ``finish`` lets the work go on if the browser leaves.
+        # ``finish`` lets the work go on if the browser leaves. The owner has confirmed any circle.
         if visit.device:
             joined = await finish(join_from_device(visit.service, invite))
         else:
             joined = await finish(join.join(visit.service, invite, joins_circle=True))
-    except ListedAsHostedError as error:
+    except ListedAsHostedError as error:  # a circle's site believes that a host runs this identity
         return Shown("web/invites/still_hosted.html", data | {"fault": error}, 400)
     except ApiError as error:
         # If the invite was entered on an app's page, that page may show the error itself.
@@ -123,6 +130,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
 async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
     """Show the form that asks to join the circle of a poster, or send it."""
     assert link.circle, "a poster has a circle"
+    # This refuses a circle whose creator the owner blocks, or that they have left for good.
     await CircleLinks.of(visit.service).check(link.circle)
     form = visit.form
     own_id = visit.peer.id
@@ -138,7 +146,7 @@ async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: Sho
         name = form.get("name", "")
         note = form.get("note", "")
         place = form.get("place", "")  # the house number
-        was_here = bool(form.get("was_here"))
+        was_here = bool(form.get("was_here"))  # a member before, with another identity
         network = visit.peer.public_network
         try:
             asking = join.ask(
@@ -146,19 +154,22 @@ async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: Sho
             )
             application = await finish(asking)
             joined_circles = await asyncio.to_thread(visit.peer.circles.joined)
-            # Somebody without the public network or any circle keeps the typed name as their own.
+            # Somebody without any circle, who has the public network off, keeps the typed name as
+            # their own. It is not published in public.
             if not (network.is_on() or joined_circles):
                 await network.keep_name(application.name)
         except ApiError as error:
+            # Sending the form again would not help against a refusal, so ``_join`` shows that
+            # without the form. ``NoConsentError`` only asks whether to publish in public.
             if error.slug in {"refused", "limit"} and not isinstance(error, NoConsentError):
-                raise  # sending the form again would not help
+                raise
             error_to_show = error
         else:
             return Moved(waiting_path(link.circle.id))
     elif link.poster and link.poster.until_ms <= visit.now * 1000:
         # The form stays, since this clock may be wrong. The member who takes the request decides.
         error_to_show = ApiError("refused", STATES["expired"], ASK_AGAIN)
-    earlier = Applications.of(visit.service).get(link.circle.id)
+    earlier = Applications.of(visit.service).get(link.circle.id)  # it fills the form for editing
     data = {
         "text": short.text,
         "website": short.website.removeprefix("https://"),
@@ -178,6 +189,7 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
         return Moved(waiting_path(invite.circle.id))
     if joined.kind == "waiting":  # for the maker of a short link to confirm
         return Moved("/network/requests")
+    # ``back-circle``: the owner joined a room in order to invite somebody to that circle.
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
     # ``joined`` and ``peer`` make the next page say what has happened.
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
@@ -187,7 +199,7 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
     if joined.kind == "site" and back in ("/circles", "/welcome"):
         return Moved("/")
     if back == "/circles":  # the invite had no circle, so that page would show nothing of it
-        back = "/people" if visit.peer.host else "/network"
+        back = "/people" if visit.peer.host else "/network"  # a hosted peer has no Network page
     return Moved(f"{back}?{urlencode(query)}" if query else back)
 
 

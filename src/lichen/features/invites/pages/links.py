@@ -6,6 +6,10 @@ maker confirms that by a six-digit ``code`` which their friend tells them.
 
 The ``watch_`` functions are queries that an open page repeats. The page is refreshed when the
 ``version`` differs from the one that it was drawn with.
+
+``OfflineClient`` calls the peer's API within this process, and ``Moved`` is a redirect. ``faces``
+are names and pictures. A circle's steward is the member who admits people. Their link can admit its
+user in place of a member who has lost their identity, so that the person counts once.
 """
 
 import asyncio
@@ -51,7 +55,8 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
         "replaced": replaced,
         "faces": await visit.peer.faces([replaced] if replaced else [], is_private=True),
         "circle": linked,
-        # ``is_public`` avoids a name that only private circles know; see ``own_name``.
+        # Unless the link leads into a private circle (one with a ``group``), ``is_public`` avoids a
+        # name that only private circles know.
         "own_name": await own_name(visit.service, is_public=not (linked and linked.group)),
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
@@ -76,6 +81,7 @@ async def invite_friend(visit: OwnVisit) -> Answer:
         local=meeting_place == "local",
         direct=meeting_place == "public",
         circle=circle_named(visit) or "",
+        # The consent that the friend can read a private circle's earlier messages.
         share_history=bool(visit.form.get("share-history")),
         in_place_of=_replaced_member(visit) or "",
     )
@@ -96,9 +102,10 @@ async def show_link(visit: OwnVisit) -> Answer:
         # A note if the link works only through Tor or a common friend.
         "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",
         "requests": rows,
-        "given": issued,
+        "given": issued,  # the keys are released in the page's JSON form
         "circle": circle,
-        # Why bringing the link's user into the circle has failed, while that is under way.
+        # Why bringing the link's user into the circle has failed. ``awaits`` is what must still
+        # arrive from them, and None before the use and when all is done.
         "fault": CircleLinks.of(visit.service).faults.get(issued.id) if issued.awaits else None,
         "rooms": rendezvous.best_rooms(visit.service),
         "faces": await visit.peer.faces(filter(None, (issued.used_by, issued.in_place_of))),
@@ -108,7 +115,7 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
     """Return a version that changes when a link is used, or its user's name arrives."""
-    with suppress(ApiError):  # it has been deleted
+    with suppress(ApiError):  # the link has been deleted; the empty version refreshes the page
         return {"version": await _link_version(visit)}
     return {"version": ""}
 
@@ -145,7 +152,7 @@ def _issued_link(visit: OwnVisit) -> IssuedLink:
 
 
 def _link_text(visit: OwnVisit) -> str:
-    """Return the short form of the page's link, else the long one.
+    """Return the short form of the page's link, else the long one, which needs no confirmation.
 
     Raises ApiError once it is used or revoked.
     """
@@ -162,6 +169,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     issued_links = FriendLinks.of(visit.service).given
     data = {
         "requests": rows,
+        # The note of the owner's link tells for whom it was meant. Own requests have no link.
         "notes": {row.code: issued_links[row.link].note for row in rows if row.link},
         "version": _requests_version(visit),
         "fault": error,
@@ -180,7 +188,7 @@ async def answer_request(visit: OwnVisit) -> Answer:
     link_id = next((row.link for row in requests_of(visit.service) if row.code == code), None)
     request = api.Confirm(code) if visit.form.get("act") == "confirm" else api.Refuse(code)
     await request.call(OfflineClient(visit.service))
-    if FriendLinks.of(visit.service).requests():
+    if FriendLinks.of(visit.service).requests():  # only those made to the owner
         return Moved("/network/requests")
     return Moved(f"/network/invite/{segment_of(link_id)}" if link_id else "/network")
 

@@ -2,6 +2,9 @@
 
 A ``visit`` is one request for a page, or one run of a watch, the query by which an open page learns
 of changes. A watch has no path, so it gets its ids in the query.
+
+Ids in a URL have a short, URL-safe form, which ``segment_of`` makes. A malformed one is reported as
+a page that does not exist.
 """
 
 import asyncio
@@ -29,7 +32,10 @@ _BACK = re.compile(
     r"|/circles(/[\w-]+/poster)?",
     re.ASCII,
 )
-"""The pages to which a form may lead back after an invite. ``back`` is untrusted."""
+"""The pages to which a form may lead back after an invite.
+
+``back`` is untrusted, so without this list a link could redirect the owner to any site.
+"""
 
 
 class AddressRow(msgspec.Struct, frozen=True):
@@ -72,7 +78,10 @@ def address_rows(visit: OwnVisit) -> list[AddressRow]:
 
 
 def describe_failure(reason: str | None, words: Words) -> str:
-    """Translate the reason why a connection failed or ended."""
+    """Translate the reason why a connection failed or ended; "" without one.
+
+    Lichen's own reasons are keys of ``FAILURES``.
+    """
     if not reason:
         return ""
     # An unknown reason may be untrusted text from the peer.
@@ -109,7 +118,10 @@ def circle_at(visit: OwnVisit) -> MsgId:
 
 
 def circle_named(visit: OwnVisit) -> MsgId | None:
-    """Return the circle's id as ``circle_at`` does; None unless the query or form has one."""
+    """Return the circle's id as ``circle_at`` does; None unless the query or form has one.
+
+    It is for pages on which a circle is optional. A malformed id raises ApiError all the same.
+    """
     return circle_at(visit) if visit.query.get("circle") or visit.form.get("circle") else None
 
 

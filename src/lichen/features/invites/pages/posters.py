@@ -6,6 +6,8 @@ members whose computers take requests. ``host_link`` leads to the website of a h
 peers of people with only a phone. If there is a ``host_link``, the QR code has that.
 
 The rules and permissions are in ``posters/service.py``, which these pages call through the API.
+``OfflineClient`` calls it within this process. If a form's function raises ApiError,
+``show_poster`` gets it as ``error``. ``Moved`` is a redirect, and ``faces`` are names and pictures.
 """
 
 import asyncio
@@ -26,7 +28,7 @@ from lichen.system.features import HOSTS_MEMBERS
 from lichen.words import N_
 
 GROUP_CHARACTERS = 4
-"""The secret of a link is printed in groups of this many characters."""
+"""The secret of a link is printed in groups of this many characters, for typing it."""
 
 
 async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
@@ -40,15 +42,15 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "obstacle": wording.OBSTACLES.get(poster.obstacle or ""),
         "warning": wording.WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
-        "is_continuation": circle.continues is not None,
+        "is_continuation": circle.continues is not None,  # it carries on an earlier circle
         "has_room": bool(visit.service.rooms.joined),  # the owner is in any room
         "has_doors": bool(circle.poster and circle.poster.room),  # helpers need a room
         "is_private": circle.group is not None,
         "can_have_host": can_have_host(visit.service, circle),  # somebody is known who could host
         "is_hosting": is_hosting(visit.service),
         "has_offered": visit.peer.id in circle.hosts,  # to host this circle's newcomers
-        "has_sites": len(circle.sites()) > 1,
-        "hosts": circle.poster_hosts(),
+        "has_sites": len(circle.sites()) > 1,  # a list of hosts' sites is linked only for several
+        "hosts": circle.poster_hosts(),  # who has agreed to this poster
         "needs_host": wording.NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
         "is_local": bool(local_host(poster.host_link)),  # it works only on the host's Wi-Fi
@@ -98,7 +100,8 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     circle = await asyncio.to_thread(visit.peer.circles.get, poster.circle)
     data = {
         "title": poster.name,
-        # ``is_public`` avoids a name that only private circles know; see ``own_name``.
+        # A circle without a ``group`` is public. For its sheet, ``is_public`` avoids a name that
+        # only private circles know.
         "own_name": await own_name(visit.service, is_public=not (circle and circle.group)),
         "path": path,
         "host": poster.host,
@@ -121,6 +124,7 @@ async def send_code(visit: OwnVisit) -> Answer:
     if not link:
         raise ApiError("not-found", N_("This link does not work any more."))
     code = await asyncio.to_thread(qr_svg, link)
+    # The code holds the link's secret, so browsers must not keep it.
     return Sent(code.encode(), "image/svg+xml", {"cache-control": "no-store"})
 
 

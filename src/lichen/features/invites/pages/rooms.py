@@ -3,6 +3,9 @@
 A room is a server that relays connections between peers. Its attendants are the peers that are in
 it now, and an alias is a public link to one member. A room can have a website, to which a member's
 peer signs a browser in.
+
+``OfflineClient`` calls the peer's API within this process, ``Moved`` is a redirect, and ``faces``
+are names and pictures. If ``act_in_room`` raises ApiError, ``show_room`` gets it as ``error``.
 """
 
 from contextlib import suppress
@@ -44,7 +47,7 @@ async def meeting_places(visit: OwnVisit) -> dict[str, object]:
     joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
     return {
         "joined": joined,
-        "outcome": join.outcome,
+        "outcome": join.outcome,  # the function that puts ``joined`` into words
         "rooms": rendezvous.best_rooms(service),
         "is_public": bool(rendezvous.own_addresses(service, is_local=False)),
         "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
@@ -70,8 +73,8 @@ async def show_room(
         # The room's addresses, and how dialling them goes; empty while it is connected.
         "attempts": [row for row in address_rows(visit) if row.peer == room.id],
         "attendants": attendants[first:end],
-        "more_from": end if end < len(attendants) else None,
-        "reasons": REASONS,
+        "more_from": end if end < len(attendants) else None,  # ``?from`` of the next page
+        "reasons": REASONS,  # the texts for why an attendant is connected, or is not
         "version": _room_version(visit),
         "faces": await visit.peer.faces(
             [room.id, *(attendant.peer for attendant in attendants[first:end])]
@@ -86,7 +89,7 @@ async def watch_room(visit: OwnVisit) -> JsonValue:
 
     The open page repeats this query, and is refreshed when the version differs from its own.
     """
-    with suppress(ApiError):  # the room has been left
+    with suppress(ApiError):  # the room has been left; the empty version refreshes the page
         return {"version": _room_version(visit)}
     return {"version": ""}
 
@@ -107,7 +110,7 @@ async def act_in_room(visit: OwnVisit) -> Answer:
         case "leave":
             await api.LeaveRoom(room.id).call(client)
             return Moved("/network")
-        case "alias":
+        case "alias":  # with ``publish``, a public message also tells the owner's followers
             await api.RegisterAlias(room.id, alias, bool(visit.form.get("publish"))).call(client)
         case "revoke":
             await api.RevokeAlias(room.id, alias).call(client)

@@ -12,6 +12,9 @@ A newcomer can wait for a circle in several ways, even at once:
 The last three are ``PendingCircle`` values. The page shows one ``Wait``, and is loaded again when
 the text of ``watch_wait`` changes. A ``code`` is six digits by which the other side recognises the
 newcomer, since anybody can claim a name.
+
+A pending circle's ``awaits`` names its stage, such as "door", "steward" or "circle", and its
+``status`` is the sentence for that, or for its ``refusal``. ``Moved`` is a redirect.
 """
 
 import asyncio
@@ -51,6 +54,7 @@ class Wait(msgspec.Struct, frozen=True):
     code: str = ""
     """The six digits; empty unless somebody may want to compare them."""
     has_failed: bool = False
+    """The request was refused or has expired. The page offers another link, or to hide the wait."""
     room: FeedId | None = None
     """For a helper who has lost their messages: the room (a relay server) with other members."""
 
@@ -64,7 +68,8 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     """Say what is awaited, or lead into the circle."""
     wait = _wait_for(visit, circle)
     known_circle = await asyncio.to_thread(visit.peer.circles.get, circle)
-    # "Stop waiting" can end here too, since the page is loaded again as soon as the wait is over.
+    # Without a wait or a known circle, there is nothing to show. That happens after "Stop waiting",
+    # since the open page is loaded again as soon as the wait is over.
     if wait is None and known_circle is None:
         return Moved("/circles")
     # A failed attempt does not matter if the owner has joined in another way.
@@ -86,7 +91,8 @@ def _editable_request(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
     A declined request can be corrected too: the steward then sees it as a new one.
     """
     application = Applications.of(visit.service).get(wait.circle.id)
-    # The wait may be about another attempt for the same circle, such as a friend link.
+    # The wait may be about another attempt for the same circle, such as a friend link. Like the
+    # wait, ``with_removal`` says "removed" for "declined" if a steward has removed the owner.
     if not application or with_removal(visit.service.context, application.circle) != wait.circle:
         return None
     row = application_row(application)
@@ -102,13 +108,14 @@ async def watch_wait(visit: OwnVisit) -> JsonValue:
 
 
 async def stop_waiting(visit: OwnVisit, circle: MsgId) -> Answer:
-    """Give up a circle, by whichever way it was asked for."""
+    """Give up a circle, by whichever way it was asked for. This also hides a failed wait."""
     client = OfflineClient(visit.service)
     for sent in own_requests(visit.service.context):
         if sent.link.circle and sent.link.circle.id == circle:
-            await api.Refuse(sent.code).call(client)
+            await api.Refuse(sent.code).call(client)  # with an own code, this drops the request
     await CircleLinks.of(visit.service).forget(circle)
     await Admissions.of(visit.service).forget(circle)
+    # Whatever is still pending is a request by poster or open invitation.
     if any(pending.id == circle for pending in visit.peer.circles.pending()):
         await api.CancelApplication(circle).call(client)
     return Moved("/circles")
@@ -141,7 +148,7 @@ def _confirmation_waits(visit: OwnVisit, circle_id: MsgId) -> list[Wait]:
         if sent.state == "refused":
             text = N_("Your request was not confirmed.")
             return [Wait(linked, text, ASK_AGAIN, has_failed=True)]
-        break
+        break  # confirmed: an older link's state is out of date
     return []
 
 
@@ -152,11 +159,14 @@ def _pending_wait(visit: OwnVisit, pending: PendingCircle) -> Wait:
         # A new link does not help against the steward's decision.
         advice = "" if pending.refusal in ("declined", "removed") else ask_again
         return Wait(pending, pending.status, advice, has_failed=True)
-    # Only a request by poster or open invitation has a code.
+    # Only a request by poster or open invitation has a code. It is shown while the steward has the
+    # request, and may ask for the number.
     part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
     code = pending.code if pending.awaits == "steward" else ""
+    # An error of the last background step is no failed wait, since the step is repeated.
     if error := part.faults.get(pending.id):
         return Wait(pending, error.message, error.hint, code)
+    # Messages are awaited, but dialling fails for everybody who could bring them.
     if reason := why_unreached(visit.service, pending):
         return Wait(pending, *unreached_texts(reason))
     if pending.is_nearby:

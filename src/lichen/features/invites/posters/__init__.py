@@ -4,6 +4,7 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
+# With ``__getattr__`` in view, a type checker would accept any name from this package.
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:

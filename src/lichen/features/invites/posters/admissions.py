@@ -8,6 +8,10 @@ private circle's group, and publish that it joins.
 asked. ``Admissions`` is for a hosted member, whose peer runs on a host's computer, and whose host
 has asked for them; see ``host.enter_admitted``. It saves the admission, and calls ``enter`` until
 that succeeds, the member has left, or ``AWAITED_S_MAX`` (90 days) has passed.
+
+A peer that was restored from a backup may lack its newest messages, so work marked ``automatic``
+is refused with an ApiError until its owner has acted. A refused step is repeated within
+``RETRY_S`` (5 seconds). ``Admissions`` is a ``Part``: each peer has one instance.
 """
 
 import asyncio
@@ -37,9 +41,14 @@ async def has_entered(member: Service, circle: MsgId) -> bool:
 
 
 async def enter(service: Service, pending: PendingCircle) -> bool:
-    """Accept the key and join; return False while messages are missing. Raises ApiError."""
+    """Accept the key and join; return False while messages are missing. Raises ApiError.
+
+    ``pending`` is the circle as the link described it. Its ``group`` is None for a public circle,
+    which has no key, and its ``place`` is a house number for the owner's profile. Nothing more is
+    published if the owner has joined already.
+    """
     circles = service.peer_for("").circles
-    await circles.folded()
+    await circles.folded()  # wait briefly until the stored messages are indexed
     if pending.group is not None and await asyncio.to_thread(
         _is_invited_to_group, service, pending
     ):
@@ -57,7 +66,11 @@ async def enter(service: Service, pending: PendingCircle) -> bool:
 
 
 def _is_invited_to_group(service: Service, pending: PendingCircle) -> bool:
-    """Return whether an invitation to the expected group has arrived, even a declined one."""
+    """Return whether an invitation to the expected group has arrived, even a declined one.
+
+    Without ``with_declined``, the list would also lack the invitations that a pending circle
+    expects.
+    """
     invitations = service.groups.invitations(with_declined=True)
     return any(
         (invitation.id, invitation.creator) == (pending.group, pending.creator)
@@ -83,6 +96,8 @@ class Admissions(Part):
         saved_stewards = {
             admission.circle.id: admission.stewards for admission in admissions(self._context)
         }
+        # The same admission is passed again whenever the member's peer starts without having
+        # joined. It is replaced only if there are other stewards' feeds to fetch.
         if saved_stewards.get(new.circle.id) != new.stewards:
             await self._save(new.circle.id, new)
         await self.start()
@@ -110,6 +125,8 @@ class Admissions(Part):
         if self._context.catch_up.progress is not None and await self._has_key(pending):
             return
         circle = await asyncio.to_thread(self._service.peer_for("").circles.get, pending.id)
+        # The minutes list somebody who has left until the steward records that. Without this test,
+        # ``enter`` would take them for admitted, and publish that they join again.
         has_left = circle is not None and self._context.keyring.id in circle.leavers()
         is_over = has_left or time.time() > pending.accepted_s + AWAITED_S_MAX
         if is_over or await enter(self._service, pending):
@@ -119,7 +136,11 @@ class Admissions(Part):
         return pending.group in await asyncio.to_thread(self._service.groups.memberships.joined)
 
     def _seek_steward_feeds(self) -> None:
-        """Fetch the feeds with the minutes and keys, of any size, hidden from strangers."""
+        """Name the feeds to fetch for the saved admissions, in place of the last list.
+
+        The feeds of a circle's creator and stewards hold its minutes and keys. ``inf`` lifts the
+        size limits, and ``is_private`` keeps strangers from learning that this peer wants them.
+        """
         saved = admissions(self._context)
         feeds = {
             feed: inf
@@ -136,6 +157,7 @@ class Admissions(Part):
         with store_errors():
             saved = context.store.local.set_setting(ADMISSIONS, value, is_durable=True)
             self._seek_steward_feeds()
-            self._service.circle_feeds.wake()
-            context.hub.notify("invite")
+            self._service.circle_feeds.wake()  # its next check wakes ``_watch``
+            context.hub.notify("invite")  # for open pages
+            # The write must not be cancelled together with this task.
             await asyncio.shield(asyncio.wrap_future(saved))

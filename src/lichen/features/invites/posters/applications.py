@@ -19,6 +19,10 @@ the helpers in rounds, and the other joins when the circle's messages arrive.
 
 Nothing is published or fetched before admission, and nobody is followed. Every step can be
 repeated. No task runs without an application.
+
+A room's *guest* can only call others there, while a *member* can also be reached. So an application
+outlasts joining (``has_joined``) until a helper has given the owner an invite to the room.
+``GRACE_MS`` is 30 days, and ``AWAITED_S_MAX`` 90.
 """
 
 import asyncio
@@ -80,7 +84,9 @@ WITHDRAWAL_S_MAX = 3.0
 REFUSALS: tuple[Refusal, ...] = ("declined", "moved", "revoked", "expired", "full")
 """If helpers give different refusals, the first in this order counts.
 
-"moved" means that the steward's deputy has continued the circle as a new one.
+"moved" means that the deputy, the steward's stand-in, has started a new circle in place of this
+one. "revoked" also covers a replaced poster. "full": the helpers take no more requests, or the
+circle no more members.
 """
 Replies = Mapping[FeedId, HelperReply]
 """The replies of one round, by helper. A helper that gave none is missing."""
@@ -121,8 +127,8 @@ def after_replies(application: Application, replies: Replies, now_ms: float) -> 
 def _stewards(application: Application, replies: Replies) -> tuple[FeedId, ...]:
     """Return the stewards known so far, plus those that the "admitted" replies name.
 
-    None is dropped, so a helper cannot exceed ``STEWARDS_MAX`` feeds by naming others in each
-    round.
+    Their feeds are fetched. The known ones keep their places, so a helper cannot make this peer
+    fetch more than ``STEWARDS_MAX`` feeds by naming others in each round.
     """
     stewards = [*application.stewards]
     for reply in replies.values():
@@ -168,7 +174,11 @@ class Applications(Part):
             await self._stop(circle_id)
 
     async def on_sync(self) -> object:
-        """Take each step once for ``lichen sync``, which calls this until the result repeats."""
+        """Take each step once for ``lichen sync``, which calls this until the result repeats.
+
+        That command connects, exchanges messages and exits, so no helper is asked to hold its
+        answer.
+        """
         for circle_id in [application.circle.id for application in applications(self._context)]:
             with self._attempt(circle_id):
                 await self._round(circle_id, may_wait=False)
@@ -219,6 +229,7 @@ class Applications(Part):
             self._record_removal(circle_id, replies)
             new = after_replies(new, replies, time.time() * 1000)
             # A member can use the poster too, to get an invite to its room.
+            # They need no admission, so it does not matter if no helper has answered.
             is_admitted_or_unanswered = new.circle.awaits == "circle" or not replies
             if is_admitted_or_unanswered and await self._has_joined(circle_id):
                 new = replace(new, circle=replace(new.circle, refusal=None), has_joined=True)
@@ -236,7 +247,8 @@ class Applications(Part):
     async def cancel(self, application: Application) -> None:
         """Stop waiting, and leave a room that was entered only to ask.
 
-        A request by open invitation is withdrawn too, if its steward can be reached now.
+        A request by open invitation is withdrawn too, if its steward can be reached now. One by
+        poster stays with the steward, since helpers take no withdrawals.
         """
         async with self._context.lock("apply"):
             await self._stop(application.circle.id)
@@ -289,7 +301,11 @@ class Applications(Part):
 
     @contextmanager
     def _attempt(self, circle_id: MsgId) -> Iterator[None]:
-        """Run a background step. An ApiError is kept in ``faults``, and not raised."""
+        """Run a background step. An ApiError is kept in ``faults``, and not raised.
+
+        After a restore, ``automatic`` work may not publish until the owner has acted, unless
+        ``_begin`` has exempted this circle.
+        """
         try:
             with store_errors(), automatic(circle_id):
                 yield
@@ -307,6 +323,8 @@ class Applications(Part):
                 await self._round(circle_id, may_wait=True)
             longest_s = DECLINED_PAUSE_S_MAX if before.circle.refusal else PAUSE_S_MAX
             pause_s = min(2 * pause_s, longest_s) if self.get(circle_id) == before else PAUSE_S_MIN
+            # The pause counts from the round's start, so a held call is followed by the next at
+            # once.
             await asyncio.sleep(began_s + pause_s - time.monotonic())
 
     async def _round(self, circle_id: MsgId, *, may_wait: bool) -> None:
@@ -393,7 +411,7 @@ class Applications(Part):
         usable = [
             feed for feed in helpers if feed != own_id and self._peer.relation(feed) != BLOCKS
         ]
-        return usable[:HELPERS_ASKED_MAX]
+        return usable[:HELPERS_ASKED_MAX]  # ten, however many the room lists
 
     def _clear_fault(self, application: Application) -> None:
         """Forget why the helpers could not be asked. After admission, a fault has other causes."""
@@ -468,7 +486,7 @@ class Applications(Part):
             options["nonce"] = application.nonce
         else:
             address = tunnel_address(application.room.peer, helper)
-        with suppress(ApiError, ValueError, RecursionError):
+        with suppress(ApiError, ValueError, RecursionError):  # the last two: unusable JSON
             target = PeerAddress(address, helper)
             answer = await redeem(
                 self._context, target, application.seed, "", **options, wants=wants
@@ -477,7 +495,11 @@ class Applications(Part):
         return None
 
     async def _meet(self, application: Application, helper: FeedId) -> None:
-        """Become a member of the room if a helper can invite, and connect to the helper."""
+        """Become a member of the room if a helper can invite, and connect to the helper.
+
+        ``AddressAdded`` has this peer dial with the owner's own key. The calls with the link's key
+        cannot fetch any feed.
+        """
         room = application.room
         if application.circle.is_nearby:
             # Without ``autoconnect``, the address stays out of the saved address book. On every
@@ -515,6 +537,8 @@ class Applications(Part):
             checked = self._service.circle_feeds.next_check()
             with self._attempt(circle_id):
                 await self._enter(circle_id)
+            # Publishing can become allowed without a new message, hence the retry. After a refusal
+            # nothing is published, and only new messages can change anything.
             await wait_at_most(None if application.circle.refusal else RETRY_S, checked.wait())
 
     async def _enter(self, circle_id: MsgId) -> None:
@@ -546,6 +570,7 @@ class Applications(Part):
         )
 
     async def _has_joined(self, circle_id: MsgId) -> bool:
+        """Return whether the minutes here admit the owner, and the owner has joined."""
         return await has_entered(self._service, circle_id)
 
     def _seek_steward_feeds(self) -> None:
@@ -573,13 +598,15 @@ class Applications(Part):
         with store_errors():
             saved = context.store.local.set_setting(APPLICATIONS, value, is_durable=True)
             self._seek_steward_feeds()
-            self._service.circle_feeds.wake()
-            context.hub.notify("invite")
+            self._service.circle_feeds.wake()  # its next check wakes ``_keep_entering``
+            context.hub.notify("invite")  # for open pages
+            # ``_stop`` may cancel this task, which must not cancel the write.
             await asyncio.shield(asyncio.wrap_future(saved))
 
 
 def refusal_error(refusal: Refusal, *, is_nearby: bool) -> ApiError:
     """Return the error for a refused request by poster, or by open invitation."""
+    # A new poster or invitation does not help against the steward's decision.
     if refusal == "declined":
         hint = ""
     elif is_nearby:

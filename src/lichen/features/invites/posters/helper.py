@@ -16,6 +16,10 @@ Newcomers repeat their call until it is decided (``applications.py``). It arrive
 In the background, ``take_steps`` publishes what an admission, a decline or a hand-over to a new
 steward (the heir) has left to do. The "core" is the part of the peer that decides on connections.
 It learns of new members, its ``fellows``, some time after the minutes name them.
+
+``circle.members`` are those whom the minutes list, and ``circle.remaining()`` those of them who
+have neither left nor been removed for good. Work within ``automatic`` was not asked for by the
+owner, so after a restore it may not publish until they have acted.
 """
 
 import asyncio
@@ -45,7 +49,10 @@ from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 HOLD_S = 20.0
-"""How long the answer "waiting" is held back, so that a decision can be told at once."""
+"""How long the answer "waiting" is held back, so that a decision can be told at once.
+
+A guest's connection is closed after 30 seconds.
+"""
 HELD_MAX = 20
 """The most answers held at once.
 
@@ -63,7 +70,9 @@ OUTDATED = "Update Lichen to use this poster"
 State = Literal["waiting", "admitted"] | Refusal
 """What has become of a request.
 
-The refusal "moved" means that a deputy has continued the circle.
+The refusals are "declined", "expired", "revoked", "full" and "moved". The last means that the
+deputy, a member whom the steward has named as their stand-in, has started a new circle in place of
+this one. A hand-over differs: the circle and its poster stay.
 """
 
 
@@ -122,6 +131,7 @@ class Helper(Part):
         feeds = self._service.circle_feeds
         while True:
             changed = feeds.next_change()
+            # A peer that has never had to do with posters or invitations need not read its circles.
             is_idle = not (feeds.needs.has_posters or self._circles or self.has_invitations)
             is_done = is_idle or await self._try_steps()
             await wait_at_most(None if is_done else RETRY_S, changed.wait())
@@ -150,7 +160,7 @@ class Helper(Part):
         self.release()
 
     def release(self) -> None:
-        """Have the held answers checked again."""
+        """Wake the calls that wait in ``_hold``, so that each checks for a decision again."""
         for changed in self._held:
             changed.set()
 
@@ -164,7 +174,10 @@ class Helper(Part):
                 await step()
 
     async def is_needed(self) -> bool:
-        """Return whether the peer should stay on: an open poster leads to it, or a step is due."""
+        """Return whether an open poster leads to this peer, or a step is due.
+
+        After a restore, the owner is then told that this work waits for them.
+        """
         joined = await asyncio.to_thread(self._peer.circles.joined)
         served = (circle for circle in joined if self._peer.id in posters.takers(circle))
         ends_ms = (circle.poster.until_ms for circle in served if circle.poster)
@@ -189,7 +202,12 @@ class Helper(Part):
                 yield partial(self._peer.private.publish, content, [host])
 
     def _due_to_hosts(self, circle: Circle) -> Iterator[tuple[FeedId, list[SignedRequest]]]:
-        """Yield each host with the declined requests that it has not been told of, in batches."""
+        """Yield each host with the declined requests that it has not been told of, in batches.
+
+        This runs on the steward's peer. A decline is saved only there, and a host's newcomers
+        cannot ask that peer. So the host gets a private message on the requests that it has
+        forwarded.
+        """
         circles = self._peer.circles
         own_id = self._peer.id
         # Until the own feed is indexed, a message that has told a host already could be missed.
@@ -202,6 +220,8 @@ class Helper(Part):
             if forwarded.request.signature not in reported
         ]
         declined = circles.declined(forwarded.request for forwarded in unreported)
+        # A steward who is a host too needs no message: ``_verdict`` reads their own declines
+        # directly, from ``circles.declined``.
         for host in circle.host_offers.keys() - {own_id}:
             taken = (
                 forwarded.request for forwarded in unreported if forwarded.statement.author == host
@@ -236,8 +256,10 @@ class Helper(Part):
     def expects(self, key: FeedId) -> bool:
         """Return whether a caller's key is that of a poster, so that it is treated as a guest.
 
-        A steward can write any id into the minutes as a poster's. So a joined room, somebody whom
-        the owner follows or blocks, and a stored feed are not taken for one.
+        A guest can only call ``invite.use``, and exchanges no messages. A steward can write any id
+        into the minutes as a poster's, and could thus cut this peer off from somebody. So the id of
+        a joined room, of somebody whom the owner follows or blocks, or of a stored feed never
+        counts.
         """
         if key not in self._circles or key in self._service.rooms.joined:
             return False
@@ -325,7 +347,10 @@ class Helper(Part):
         return circle
 
     async def is_new(self, circle: Circle, request: SignedRequest) -> bool:
-        """Return whether taking a request could make this peer sign a message."""
+        """Return whether taking a request could make this peer sign a message.
+
+        A host's site counts only such requests towards a caller's rate limit.
+        """
         return await asyncio.to_thread(self._state, circle, request) is None
 
     async def take(
@@ -342,6 +367,7 @@ class Helper(Part):
         ``is_at_site``: the newcomer's own computer asks at this host's website.
         """
         circles = self._peer.circles
+        # With the lock, two calls with the same request cannot both forward it.
         async with self._context.lock("helper"):
             await circles.folded()
             is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
@@ -357,6 +383,7 @@ class Helper(Part):
                 refusal = await asyncio.to_thread(self._site_refusal, circle, request)
                 if refusal:
                     return refusal
+            # A helper who was removed forwards nothing. The newcomer may reach another one.
             if self._peer.id not in circle.members:
                 raise _try_later_error()
             if state := await asyncio.to_thread(self._state, circle, request):
@@ -380,7 +407,8 @@ class Helper(Part):
         # when that agreement ends.
         if all(statement.content.get("signature") != request.signature for statement in sent):
             return None if self._peer.id in circle.poster_hosts() else "revoked"
-        # The host repeats a request by itself, which must not ask again for a former member.
+        # A host repeats a saved request without being asked. If that was granted, and the person is
+        # no member any more, forwarding it again would make a new request in their name.
         if request.feed in circle.ever_members and request.feed not in self._open_requests(circle):
             return "declined"
         return None
@@ -388,8 +416,8 @@ class Helper(Part):
     def _site_refusal(self, circle: Circle, request: SignedRequest) -> Refusal | None:
         """Return why this host does not forward a request at its site; None lets ``_state`` decide.
 
-        Computers that were not admitted have a lower limit than phones, so that a flood of them
-        leaves room for phones.
+        Computers that were not admitted get only 40 of a host's 100 requests for a poster, so that
+        a flood of them leaves room for phones.
         """
         own_id = self._peer.id
         if own_id not in circle.remaining():
@@ -426,7 +454,7 @@ class Helper(Part):
         return "full" if self._is_full(circle, request.poster) else None
 
     def _is_full(self, circle: Circle, poster: FeedId) -> bool:
-        """Return whether this helper has reached its limit for a poster, or the circle is full."""
+        """Return whether this helper has forwarded its 100 for a poster, or the circle is full."""
         counts = posters.count_forwarded(circle, self._peer.circles.forwarded(circle), poster)
         return counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
 
@@ -446,6 +474,8 @@ class Helper(Part):
             return "admitted" if is_welcome else None
         if self.has_moved(circle):
             return "moved"
+        # ``circles.declined`` knows only the owner's own declines. So a helper who is neither
+        # steward nor host does not learn of a decline, and goes on saying "waiting".
         if circles.declined([request]) or self._is_reported_declined(circle, request):
             return "declined"
         return None
@@ -458,7 +488,10 @@ class Helper(Part):
         return request.signature in posters.declined_signatures(circle, sent)
 
     def was_removed(self, circle_id: MsgId, feed: FeedId) -> bool:
-        """Return whether a steward has removed a key, or replaced it. Call it in a thread."""
+        """Return whether a steward has removed a member's key, or put a new one in its place.
+
+        It blocks, so call it in a thread.
+        """
         circle = self._peer.circles.get(circle_id)
         if circle is None:
             return False
@@ -496,7 +529,10 @@ class Helper(Part):
         return "waiting"
 
     async def _room_invite(self, circle: Circle, request: SignedRequest) -> str:
-        """Return an invite to the room of a poster; empty if the room gives this peer none."""
+        """Return an invite to the room of a poster; empty if the room gives this peer none.
+
+        It makes the newcomer a member of the room. As a guest they could not be reached there.
+        """
         rooms = self._service.rooms
         room_id = next(
             (poster.room for poster in circle.posters if poster.id == request.poster), None

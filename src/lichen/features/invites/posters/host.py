@@ -10,6 +10,11 @@ functions in this order:
     enter_admitted   has the new member's peer join, once the circle's minutes name them
 
 ``report_deleted`` keeps the steward from admitting a key that the host has deleted meanwhile.
+
+A variable ``minutes`` holds a circle as its minutes, the steward's record, describe it. Its
+``remaining()`` members have neither left nor been removed for good. A private circle has a
+``group``, whose key decrypts its messages. Work within ``automatic`` was not asked for by the
+owner, so after a restore it raises ApiError instead of publishing, until they have acted.
 """
 
 import asyncio
@@ -56,11 +61,18 @@ __all__ = [
 DELETED_PER_MESSAGE = 50
 """How many ids of deleted keys fit into one message to the steward."""
 INVITATION_S_MAX = 5.0
-"""How long a newcomer waits for the key, which the steward sends just after the admission."""
+"""How long a newcomer waits for the key, which the steward sends just after the admission.
+
+After that, they go on without it, and their peer accepts the key in the background.
+"""
 
 
 async def offer_hosting(service: Service, circle: str, link: str) -> None:
-    """Agree to the present poster of a circle, or withdraw with an empty link. Raises ApiError."""
+    """Agree to the present poster of a circle, or withdraw with an empty link. Raises ApiError.
+
+    ``link`` is the page of the host's site at which newcomers ask. An agreement holds for one
+    poster, so a new poster needs another. An unchanged offer is not published again.
+    """
     circles = service.peer_for("").circles
     own_id = service.keyring.id
     async with circles.lock:
@@ -69,7 +81,7 @@ async def offer_hosting(service: Service, circle: str, link: str) -> None:
         if minutes.hosts.get(own_id) != offer:
             hosting: JsonValue = {"poster": offer[0], "link": link} if offer else None
             await circles.publish({"type": MEMBER, "hosting": hosting}, minutes)
-            await circles.folded()
+            await circles.folded()  # until it is indexed, the next call would not see the offer
 
 
 def _poster_to_host(circle: Circle, own_id: FeedId, link: str) -> FeedId:
@@ -93,7 +105,9 @@ def sign_request(
 ) -> SignedRequest:
     """Return a signed request, with name and note cut to short lines.
 
-    Raises ApiError without a name. ``was_here``: the person was a member with another identity.
+    Raises ApiError without a name. ``identity`` is the newcomer's, so nobody who forwards the
+    request can alter it. ``was_here``: the person says that they were a member with another
+    identity. The signature does not cover that.
     """
     name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
     note = clean_line(note, NOTE_CHARACTERS_MAX)
@@ -111,7 +125,10 @@ def sign_request(
 
 
 async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest) -> State:
-    """Give the steward a request unless they have it, and return its state. Raises ApiError."""
+    """Give the steward a request unless they have it, and return its state. Raises ApiError.
+
+    The host calls this again and again to learn the answer: "waiting", "admitted" or a refusal.
+    """
     with store_errors(), automatic():
         return await Helper.of(service).take(circle, request, is_hosted=True)
 
@@ -119,7 +136,9 @@ async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest
 async def report_deleted(service: Service, kept_feeds: Callable[[], Collection[FeedId]]) -> None:
     """Tell stewards of the open requests whose keys this host has deleted. Raises ApiError.
 
-    ``kept_feeds`` returns the ids of the keys that the host still has.
+    ``kept_feeds`` returns the ids of the keys that the host still has. It is called after the
+    requests are read, since an earlier list could lack the key of a request that has just been
+    forwarded.
     """
     peer = service.peer_for("")
     async with service.lock("helper"):  # ``Helper.take`` forwards requests under this lock
@@ -156,7 +175,8 @@ async def enter_admitted(
     """Have a member's peer join in the background, unless they have left. Raises ApiError.
 
     ``member`` is the newcomer's peer, and ``host`` the host's own. ``place`` is the house number
-    for the member's profile.
+    for the member's profile. The circle is read from the host's peer, since the member's may have
+    none of its messages yet. The call can be repeated.
     """
     if await has_entered(member, circle):
         return
@@ -171,7 +191,7 @@ async def enter_admitted(
         name=clean_line(linked.name, ASKED_NAME_CHARACTERS_MAX),
         inviter=host.keyring.id,
         accepted_s=time.time(),
-        awaits="circle",
+        awaits="circle",  # they are admitted, so only the circle's messages are missing
         place=place,
     )
     stewards = await asyncio.to_thread(stewards_of, host, minutes)
@@ -190,7 +210,8 @@ async def _wait_for_invitation(host: Service, group: str, feed: FeedId) -> None:
     """Wait until the host has the message that gives somebody the key of a group."""
     views = host.groups.memberships.private.views
     while True:
+        # Get the event first, so that an invitation which arrives during the query is not missed.
         changed = host.circle_feeds.next_change()
-        if await asyncio.to_thread(additions_of, views, group, feed, 1):
+        if await asyncio.to_thread(additions_of, views, group, feed, 1):  # one is enough
             return
         await changed.wait()

@@ -1,4 +1,8 @@
-"""The link by which a poster leads to a host, whose website serves people with only a phone."""
+"""The link by which a poster leads to a host, whose website serves people with only a phone.
+
+A poster is a reusable link for asking to join a circle. A host offers its link in a message to the
+circle: the origin of its site, followed by a path with a secret.
+"""
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId

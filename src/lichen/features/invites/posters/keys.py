@@ -26,7 +26,8 @@ STEWARDS_MAX = 50
 def stewards_of(service: Service, circle: Circle) -> list[FeedId]:
     """Return whose feeds a newcomer needs: the present steward first, then earlier ones.
 
-    The stewards of other circles are included if their minutes name the keys of the same group.
+    Each steward's feed has the part of the minutes that they wrote. Several circles can share a
+    group, so the stewards of other circles are included if their minutes name that group's keys.
     """
     access = service.groups.memberships.access
     key_circles = access.restrictions(circle.group).circles if circle.group else ()
@@ -35,7 +36,11 @@ def stewards_of(service: Service, circle: Circle) -> list[FeedId]:
 
 
 def keyless(service: Service, circle: Circle) -> list[FeedId]:
-    """Return the members admitted by poster who lack a steward's invitation, and can get one."""
+    """Return the members admitted by poster who lack a steward's invitation, and can get one.
+
+    A public circle has no ``group`` and no key, so its list is empty. Somebody who is blocked, or
+    has left the group, can get no invitation. It blocks, so call it in a thread.
+    """
     # ``names`` has those admitted by poster. Somebody in ``requests`` has written to the circle,
     # and so has the key.
     awaited = {*circle.names}.intersection(circle.members).difference(circle.requests)
@@ -58,13 +63,16 @@ async def send_keys(service: Service, circle: Circle) -> None:
     Raises ApiError. A group gets a later key when somebody is removed for good.
     """
     groups = service.groups
-    if not await groups.memberships.caught_up():  # the key may have been sent already
+    # Until the private messages are decrypted and indexed, an invitation that was sent already
+    # could be missed, and be sent twice. ``Helper`` tries again later.
+    if not await groups.memberships.caught_up():
         raise ApiError("refused", N_("Some messages of this circle are not indexed yet."))
     people = await asyncio.to_thread(keyless, service, circle)
+    # One message can invite 15 people. ``circle.readers`` is the id of the circle's group.
     for start in range(0, len(people), INVITED_MAX):
         batch = people[start : start + INVITED_MAX]
         await groups.invite(circle.readers, batch, circle.name, is_lichen=True)
-    await groups.keys.send(circle.readers)
+    await groups.keys.send(circle.readers)  # the later keys, to all who are owed them
 
 
 def _inviters(service: Service, group: str, feed: FeedId) -> list[FeedId]:

@@ -54,7 +54,12 @@ async def keep_link(service: Service, poster: FeedId, link: str) -> None:
 
 
 def short_link(service: Service, poster: Poster) -> ShortLink | None:
-    """Return the short link of a poster; None if it has none, or the owner does not know it."""
+    """Return the short link of a poster; None if it has none, or the owner does not know it.
+
+    A private circle has the link in its minutes. That of a public circle is in the maker's local
+    setting, or after a restore only in their fact. A poster that works only through a host has
+    none.
+    """
     text = poster.link or service.store.local.setting(LINK + poster.id)
     facts = service.peer_for("").private.facts
     if not text and facts.changes() is not None:  # None: the facts cannot be read
@@ -66,7 +71,9 @@ def short_link(service: Service, poster: Poster) -> ShortLink | None:
 class RoomReturn:
     """Joins the rooms of posters again after a restore, as recovery words hold no addresses.
 
-    At any other time, an owner who is not in such a room has chosen that.
+    The words bring back the owner's key, and other peers their messages, but not the list of joined
+    rooms. Without the room, no request would reach this helper. At any other time, an owner who is
+    not in such a room has chosen that.
     """
 
     def __init__(self, service: Service) -> None:
@@ -78,7 +85,12 @@ class RoomReturn:
         self._next_s = 0.0
 
     async def attempt(self, posters: Iterable[Poster]) -> bool:
-        """Join the missing rooms of open posters; return False if that has to be repeated."""
+        """Join the missing rooms of open posters; return False if that has to be repeated.
+
+        ``Helper`` then calls again after a few seconds, but rooms are tried once in
+        ``RETURN_PAUSE_S``. A room whose link the owner does not know cannot be found, and causes no
+        repetition. A ``hosted`` peer, which runs on somebody else's computer, joins no room here.
+        """
         service = self._service
         # After a restore, publishing first waits for other peers (the guard), then for the owner.
         is_restored = service.shell.is_guarded or service.shell.automatic.awaits_owner
@@ -106,13 +118,18 @@ class RoomReturn:
         """Get a room's address from a poster's link, and join if it is the expected room."""
         http = self._service.http_client
         link = await websites.open_link(http, short)
+        # The poster's maker chose the link, so it must not lead this peer to another room than the
+        # minutes name, or to a private address.
         if link.room and link.room.peer == room:
             await http.require_public(link.room.address)
             await self._service.rooms.join(link.room)
 
 
 class RoomListings:
-    """Gives each room the proofs that the owner is a helper. No room gets a token."""
+    """Gives each room the proofs that the owner is a helper. No room gets a token.
+
+    Newcomers check each proof against the tag. With the token, a room could make up helpers.
+    """
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -120,7 +137,10 @@ class RoomListings:
         """The tokens of the posters, by their room."""
         self._calls: set[asyncio.Task[None]] = set()
         self.outdated: set[FeedId] = set()
-        """The rooms that have refused the proofs, as an old room does, and so list no helpers."""
+        """The rooms that have refused the proofs, as an old room does, and so list no helpers.
+
+        A helper whom the link does not name is then told that no request reaches them.
+        """
         context.hub.listen(self._on_notice)
 
     def announce(self, posters: Iterable[Poster]) -> None:
@@ -129,18 +149,20 @@ class RoomListings:
         for poster in posters:
             if poster.token and poster.room:
                 self._tokens.setdefault(poster.room, []).append(poster.token)
+        # A room without any token left is told too: the empty list withdraws the old proofs.
         for room in before | self._tokens:
             if before.get(room) != self._tokens.get(room):
                 self._tell(room)
 
     async def close(self) -> None:
         """Cancel the calls."""
-        self._tokens = {}
+        self._tokens = {}  # so that ``_on_notice`` starts no further call
         for call in self._calls:
             call.cancel()
         await asyncio.gather(*self._calls, return_exceptions=True)
 
     def _on_notice(self, notice: Notice) -> None:
+        """Tell a room again when its state changes here, as when this peer has entered it."""
         if notice.topic == "room" and notice.peer in self._tokens:
             self._tell(notice.peer)
 

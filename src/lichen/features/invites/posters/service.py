@@ -13,6 +13,11 @@ A decline is not in the minutes. The steward's peer saves it locally, and tells 
 
 ``invites/service.py`` registers these functions as the ``poster.*`` methods, and ``invites/api.py``
 describes their requests and results. ``helper.py`` takes the requests and sends the keys.
+
+``circle.remaining()`` are the members who have neither left nor been removed for good. The
+``takers`` of a poster are its hosts, and its helpers if it has a room. Each takes 100 requests for
+one poster. Each entry of the minutes names the one before it, so entries are written under
+``circles.lock``.
 """
 
 import asyncio
@@ -66,7 +71,10 @@ from lichen.words.words import DAY_S
 PEOPLE_PER_ENTRY = 10
 """How many people with the longest names fit into one entry of private minutes."""
 DECLINED_MAX = 5_000
-"""How many declined requests are remembered: more than ten full posters have."""
+"""How many declined requests are remembered: more than ten full posters have.
+
+Beyond that the oldest are forgotten, and would wait again if they are still open.
+"""
 HISTORY_WARNING = N_("They can read everything that was ever written in this circle.")
 _IN_PLACE_HINT = N_("So that they count once, add --in-place-of WHO. If they are new, add --new.")
 
@@ -83,6 +91,7 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     # With the token, later helpers prove their role to newcomers. Public minutes keep no secret.
     token = token_hex(16) if circle.group else ""
     last_day = moment_at(time.time() + request.days * DAY_S)
+    # A poster lasts until the end of its last day.
     until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
     poster: dict[str, JsonValue] = {"until": until_ms, "token": token}
     needs_room = bool(request.room) or not can_have_host(service, circle)
@@ -106,7 +115,7 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     for feature in service.features:
         if feature.on_poster is not None:
             await feature.on_poster(service, circle.id)
-    return await _after_change(service, circle.id)
+    return await _after_change(service, circle.id)  # again, as ``row`` lacks that agreement
 
 
 def is_hosting(service: Service) -> bool:
@@ -115,7 +124,10 @@ def is_hosting(service: Service) -> bool:
 
 
 def can_have_host(service: Service, circle: Circle) -> bool:
-    """Return whether somebody is known who could host the people who use a circle's poster."""
+    """Return whether somebody is known who could host the people who use a circle's poster.
+
+    That is the owner, the owner's own host, or somebody who has offered the circle a site.
+    """
     is_known = is_hosting(service) or service.settings.hosted or circle.host_origins()
     return circle.group is not None and bool(is_known)
 
@@ -149,7 +161,9 @@ async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
     """
     if not service.rooms.joined:
         hint = N_("Join the room first, with an invite.")
-        if circle.group is None or name or not features.KEEPS_RUNNING:  # a host is no alternative
+        # A host is no alternative for a public circle, if a room was named, or on Android, which
+        # does not keep programs running.
+        if circle.group is None or name or not features.KEEPS_RUNNING:
             raise ApiError("unreachable", N_("A poster needs a room."), hint)
         hint = N_(
             "For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup. "
@@ -165,7 +179,10 @@ async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
 async def _full_link(
     service: Service, circle: Circle, room: JoinedRoom, terms: LinkedPoster
 ) -> FriendLink:
-    """Return the link that a room stores. The key of its new seed is the poster's id."""
+    """Return the link that a room stores. The key of its new seed is the poster's id.
+
+    Newcomers dial helpers with that key, by which a helper recognises the poster.
+    """
     own_id = service.keyring.id
     linked = await CircleLinks.of(service).describe(circle.id)
     return FriendLink(
@@ -182,6 +199,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     """Return the poster of a circle. Raises ApiError unless the owner is a member."""
     circles = service.peer_for("").circles
     circle = await circles.find(request.circle)
+    # A steward who has left keeps the role until they hand it over.
     if service.keyring.id not in (circle.steward, *circle.remaining()):
         raise ApiError("refused", N_("Only a member of a circle can invite to it."))
     poster = circle.poster
@@ -192,7 +210,8 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         used_count = max((counts[helper] for helper in takers(circle)), default=0)
     state = _state(circle, forwarded)
     full_helper_ids = full_helpers(circle, forwarded)
-    # A deputy has continued the circle as a new one, so the old poster takes no requests.
+    # The deputy, the steward's stand-in, has started a new circle in place of this one, whose
+    # poster then takes no requests.
     if poster is not None and await asyncio.to_thread(Helper.of(service).has_moved, circle):
         state = "revoked"
     short = short_link(service, poster) if poster and state in ("open", "full") else None
@@ -201,7 +220,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     # but their site is gone. The poster must not lead there.
     is_site_lost = hosts[:1] == [service.keyring.id] and not is_hosting(service)
     hosts = hosts[1:] if is_site_lost else hosts
-    host = hosts[0] if hosts else None
+    host = hosts[0] if hosts else None  # the steward's computer if it has agreed, else the earliest
     leads_nowhere = is_site_lost and not (host or short)
     awaited = [service.keyring.id] if is_site_lost and not host else _awaited_hosts(service, circle)
     return api.PosterRow(
@@ -288,7 +307,11 @@ def _warning(service: Service, circle: Circle, full_helper_ids: set[FeedId]) -> 
 
 
 def _can_be_found(service: Service, poster: Poster, helper: FeedId) -> bool:
-    """Return whether the link names a helper, or the room can list it."""
+    """Return whether the link names a helper, or the room can list it.
+
+    A link names the helpers at the time of its making. A room lists later ones only if the poster
+    has a token, as that of a private circle does, and the room is not too old for such lists.
+    """
     is_listed = bool(poster.token) and poster.room not in Helper.of(service).rooms.outdated
     return is_listed or helper in poster.doors
 
@@ -391,7 +414,11 @@ async def list_requests(
 
 
 async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredRequests:
-    """Add people to the minutes, and send them the keys."""
+    """Add people to the minutes, and send them the keys. Raises ApiError.
+
+    Declined requests can be admitted too. The keys of a private circle also open its earlier
+    messages, so the steward has to agree to that with ``share_history``.
+    """
     circles = service.peer_for("").circles
     async with circles.lock:
         circle = await stewarded_circle(service, request.circle)
@@ -409,6 +436,7 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         for changes in _additions(chosen):
             entry = await circles.publish(encode_entry(circle.id, last_entry_id, changes), circle)
             last_entry_id = entry.key
+        # Otherwise the same request would count as declined if its sender leaves and asks again.
         await _set_declined(
             service, [received for received in chosen if received.is_declined], is_declined=False
         )
@@ -422,7 +450,10 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
 
 
 def _additions(requests: Sequence[PosterRequest]) -> Iterator[dict[str, JsonValue]]:
-    """Yield the entries that admit people. An entry names one host, so they are grouped by it."""
+    """Yield the entries that admit people. An entry names one host, so they are grouped by it.
+
+    ``request.host`` keeps the newcomer's key, and is None for somebody with their own computer.
+    """
     for host in dict.fromkeys(request.host for request in requests):
         people = [request for request in requests if request.host == host]
         for start in range(0, len(people), PEOPLE_PER_ENTRY):
@@ -449,7 +480,11 @@ async def decline(service: Service, request: api.DeclineRequests) -> api.Answere
 async def _set_declined(
     service: Service, requests: Sequence[PosterRequest], *, is_declined: bool
 ) -> None:
-    """Add requests to the saved list of declined ones, or take them off. It holds hashes."""
+    """Add requests to the saved list of declined ones, or take them off.
+
+    A request's *mark* is a hash of its poster, sender and six digits. A corrected request has other
+    digits, and so waits again.
+    """
     if marks := {request_mark(service.context, request) for request in requests}:
         declined = [mark for mark in declined_marks(service.context) if mark not in marks]
         if is_declined:

@@ -2,6 +2,7 @@
 
 A poster works through a room (a relay server), where helpers take the requests for the steward, or
 through the website of a host, who runs the peers of people with only a phone.
+The steward is the member who admits people. ``N_`` marks a text for translation when it is shown.
 """
 
 from lichen.features.invites.api import PosterRequestRow, PosterRow
@@ -14,14 +15,22 @@ OBSTACLES = {
     "unlisted": _UNTIL_REPLACED,
     "full": _UNTIL_REPLACED,
 }
-"""Why a helper gets no requests, by ``PosterRow.obstacle``."""
+"""Why a helper gets no requests, by ``PosterRow.obstacle``.
+
+"unlisted": newcomers cannot find a helper whom the link does not name. "full": the helper has taken
+the 100 requests that one poster allows. A new poster mends both.
+"""
 WARNINGS = {
     "exposed": N_("Replace the poster: somebody who was removed could read new requests."),
     "new-doors": N_("Replace the poster, so that requests reach the new helpers."),
     "crowded": N_("Replace the poster: it is filling up."),
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
-"""The text for each ``PosterRow.warning``. "Doors" is the stored word for helpers."""
+"""The text for each ``PosterRow.warning``. "Doors" is the stored word for helpers.
+
+"exposed": a removed member can pose as a helper. "crowded": a helper is full. "old-steward": the
+steward's peer has not shown that it knows posters.
+"""
 NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
 NOWHERE = N_("A poster needs a room or a host.")
 BROWSER_WARNING = N_(
@@ -50,7 +59,8 @@ def poster_status(poster: PosterRow, translator: Words) -> str:
 def may_be_known(request: PosterRequestRow) -> bool:
     """Return whether somebody may be a member with a new identity, who would count twice.
 
-    The steward is then asked in whose place they come, before admitting them.
+    They say so (``was_here``), or their name looks like that of a present or former member
+    (``resembles``). The steward is then asked in whose place they come, before admitting them.
     """
     return request.was_here or bool(request.resembles)
 
