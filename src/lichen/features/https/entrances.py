@@ -167,8 +167,9 @@ class Entrances(Part):
         entrance = _Entrance(is_plain=place.is_plain)
         listener = entrance.stack.enter_context(_listen(place))
         loops = Loops(self._loops)
-        # The pool limits the open connections. At the limit, a new one displaces that of a visitor
-        # who is not signed in, and does not queue. So nobody who is waits behind a flood.
+        # The pool limits the connections of visitors who are not signed in. At the limit, a new
+        # connection displaces one of those, and does not queue. So somebody who is signed in does
+        # not wait behind a flood.
         accept = partial(accept_all, listener, entrance.pool, queues=False)
         loops.start("site-listener", N_("Access from phones"), accept)
         entrance.stack.push_async_callback(loops.close)

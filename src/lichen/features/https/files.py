@@ -1,7 +1,8 @@
 """Reads and writes the files in the folder of a public site: settings, keys and certificates.
 
-``website.py``, ``certificate.py`` and ``order.py`` use it. In a PEM file with a chain, the first
-certificate is the site's own. ``cryptography`` is imported late, since that is slow.
+``website.py``, ``certificate.py``, ``order.py`` and the feature ``hosting`` use it. In a PEM file
+with a chain, the first certificate is the site's own. ``cryptography`` is slow to import, so that
+is done late.
 """
 
 from pathlib import Path

@@ -145,8 +145,8 @@ class Order:
         chain = x509.load_pem_x509_certificates(
             acme.poll_and_finalize(order).fullchain_pem.encode()
         )
-        # Such a certificate could not be used, and must not replace the saved one. ``_run`` reports
-        # this as an unusable answer.
+        # A certificate for another key could not be used, and must not replace the saved one.
+        # ``_run`` reports this as an unusable answer.
         if chain[0].public_key() != key.public_key():
             raise ValueError("the certificate is for another key")
         return _encode_pair(chain, key)

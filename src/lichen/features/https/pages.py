@@ -13,8 +13,8 @@ from lichen.node.interface.page import Visit
 def read_site_form(visit: Visit, saved: SiteAddress | None = None) -> SiteAddress:
     """Return the address in a form. What only commands can set is taken from ``saved``.
 
-    That is the port, interface, proxy, certificate files, authority and email. ``saved`` is the
-    site's present address, or None if it has none.
+    That is the port, interface, proxy, certificate files, authority and email. With None, they get
+    their defaults.
     """
     saved = saved or SiteAddress()
     domain, name, room = (

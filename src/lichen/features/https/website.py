@@ -321,8 +321,7 @@ class Website:
     async def _resume(self) -> None:
         """Open the site without using the network, and start its periodic checks.
 
-        So the caller waits for neither a room nor an authority. The first of those checks contacts
-        them.
+        So the caller waits for neither a room nor an authority. That is left to the checks.
         """
         if self._site is not None and not self._loops.is_running:
             await self._check(self._site, may_order=False)

@@ -11,9 +11,9 @@ first, and a sign-in link needs a flag. The running peer does the work, through 
 ``invites/api.py``. The commands' docstrings are their help texts.
 
 ``out.value`` prints the result for scripts: all of it with ``--json``, else the given text.
-``out.info`` and ``out.warning`` go to standard error, and ``--quiet`` hides only the first. Without
-a terminal, ``out.confirm`` answers no. Texts from links are untrusted, and ``clean_line`` makes one
-safe line of them. A circle's steward is the member who admits people.
+``out.info`` and ``out.warning`` go to standard error. ``--quiet`` hides the first, and ``--json``
+both. Without a terminal, ``out.confirm`` answers no. Texts from links are untrusted, and
+``clean_line`` makes one safe line of them. A circle's steward is the member who admits people.
 """
 
 import shutil

@@ -60,7 +60,7 @@ _EVERYDAY_WATCHES = everyday(
     Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),
-    # Every page runs this one, so it is not run again for mere chat messages.
+    # Nearly every page runs this one, so it is not run again for mere chat messages.
     Watch("web.asking", links.watch_asking, ignores_chat=True),
     Watch("web.room", rooms.watch_room),
 )

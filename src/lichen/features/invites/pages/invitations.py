@@ -63,8 +63,8 @@ async def ask_nearby(visit: OwnVisit) -> Answer:
     application = await request.call(OfflineClient(visit.service))
     network = visit.peer.public_network
     joined_circles = await asyncio.to_thread(visit.peer.circles.joined)
-    # Somebody without any circle, who has turned the public network off, keeps the typed name as
-    # their own. It is for this computer and their private circles, and is not published in public.
+    # Somebody without any circle, for whom the public network is off, keeps the typed name as their
+    # own. It is for this computer and their private circles, and is not published in public.
     if not (network.is_on() or joined_circles):
         await network.keep_name(application.name)
     return Moved(waiting_path(application.circle))

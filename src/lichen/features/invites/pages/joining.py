@@ -130,7 +130,8 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
 async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
     """Show the form that asks to join the circle of a poster, or send it."""
     assert link.circle, "a poster has a circle"
-    # This refuses a circle whose creator the owner blocks, or that they have left for good.
+    # This refuses a circle whose creator the owner blocks, or that the owner has left or was
+    # removed from for good.
     await CircleLinks.of(visit.service).check(link.circle)
     form = visit.form
     own_id = visit.peer.id

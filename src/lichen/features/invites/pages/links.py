@@ -102,7 +102,7 @@ async def show_link(visit: OwnVisit) -> Answer:
         # A note if the link works only through Tor or a common friend.
         "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",
         "requests": rows,
-        "given": issued,  # the keys are released in the page's JSON form
+        "given": issued,  # scripts read the page's JSON form by this name, so it stays
         "circle": circle,
         # Why bringing the link's user into the circle has failed. ``awaits`` is what must still
         # arrive from them, and None before the use and when all is done.
@@ -203,6 +203,6 @@ def _requests_version(visit: OwnVisit) -> str:
 
 
 async def watch_asking(visit: OwnVisit) -> JsonValue:
-    """Return the notice on requests that every page shows, or null."""
+    """Return the notice on requests that nearly every page shows, or null."""
     text = request_notice(visit.service.context, FriendLinks.of(visit.service), visit.words)
     return {"text": text} if text else None

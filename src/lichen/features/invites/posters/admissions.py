@@ -9,8 +9,8 @@ asked. ``Admissions`` is for a hosted member, whose peer runs on a host's comput
 has asked for them; see ``host.enter_admitted``. It saves the admission, and calls ``enter`` until
 that succeeds, the member has left, or ``AWAITED_S_MAX`` (90 days) has passed.
 
-A peer that was restored from a backup may lack its newest messages, so work marked ``automatic``
-is refused with an ApiError until its owner has acted. A refused step is repeated within
+A peer that was restored from a backup may lack its newest messages. So until its owner has acted,
+work marked ``automatic`` gets an ApiError if it tries to publish. A refused step is repeated within
 ``RETRY_S`` (5 seconds). ``Admissions`` is a ``Part``: each peer has one instance.
 """
 
@@ -96,8 +96,8 @@ class Admissions(Part):
         saved_stewards = {
             admission.circle.id: admission.stewards for admission in admissions(self._context)
         }
-        # The same admission is passed again whenever the member's peer starts without having
-        # joined. It is replaced only if there are other stewards' feeds to fetch.
+        # The same admission is passed again if the member's peer restarts before it has joined. It
+        # is replaced only if there are other stewards' feeds to fetch.
         if saved_stewards.get(new.circle.id) != new.stewards:
             await self._save(new.circle.id, new)
         await self.start()

@@ -21,7 +21,7 @@ Nothing is published or fetched before admission, and nobody is followed. Every 
 repeated. No task runs without an application.
 
 A room's *guest* can only call others there, while a *member* can also be reached. So an application
-outlasts joining (``has_joined``) until a helper has given the owner an invite to the room.
+can outlast joining (``has_joined``), to get the owner an invite to the room from a helper.
 ``GRACE_MS`` is 30 days, and ``AWAITED_S_MAX`` 90.
 """
 
@@ -411,7 +411,7 @@ class Applications(Part):
         usable = [
             feed for feed in helpers if feed != own_id and self._peer.relation(feed) != BLOCKS
         ]
-        return usable[:HELPERS_ASKED_MAX]  # ten, however many the room lists
+        return usable[:HELPERS_ASKED_MAX]  # ten at most, however many the room lists
 
     def _clear_fault(self, application: Application) -> None:
         """Forget why the helpers could not be asked. After admission, a fault has other causes."""

@@ -11,9 +11,9 @@ functions in this order:
 
 ``report_deleted`` keeps the steward from admitting a key that the host has deleted meanwhile.
 
-A variable ``minutes`` holds a circle as its minutes, the steward's record, describe it. Its
-``remaining()`` members have neither left nor been removed for good. A private circle has a
-``group``, whose key decrypts its messages. Work within ``automatic`` was not asked for by the
+A variable named ``minutes`` holds a ``Circle``, which is read from the steward's record of that
+name. Its ``remaining()`` members have neither left nor been removed for good. A private circle has
+a ``group``, whose key decrypts its messages. Work within ``automatic`` was not asked for by the
 owner, so after a restore it raises ApiError instead of publishing, until they have acted.
 """
 
@@ -105,9 +105,9 @@ def sign_request(
 ) -> SignedRequest:
     """Return a signed request, with name and note cut to short lines.
 
-    Raises ApiError without a name. ``identity`` is the newcomer's, so nobody who forwards the
-    request can alter it. ``was_here``: the person says that they were a member with another
-    identity. The signature does not cover that.
+    Raises ApiError without a name. ``identity`` is the key that the host has made for the newcomer.
+    ``was_here``: the person says that they were a member with another identity. The signature does
+    not cover that.
     """
     name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
     note = clean_line(note, NOTE_CHARACTERS_MAX)

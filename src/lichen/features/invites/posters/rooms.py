@@ -71,9 +71,9 @@ def short_link(service: Service, poster: Poster) -> ShortLink | None:
 class RoomReturn:
     """Joins the rooms of posters again after a restore, as recovery words hold no addresses.
 
-    The words bring back the owner's key, and other peers their messages, but not the list of joined
-    rooms. Without the room, no request would reach this helper. At any other time, an owner who is
-    not in such a room has chosen that.
+    The words bring back the owner's key, and other peers bring back the owner's messages. But the
+    list of joined rooms is lost, and newcomers reach a helper through the room. Without a restore,
+    an owner who is not in such a room has chosen that.
     """
 
     def __init__(self, service: Service) -> None:

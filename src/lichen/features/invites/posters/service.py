@@ -15,9 +15,9 @@ A decline is not in the minutes. The steward's peer saves it locally, and tells 
 describes their requests and results. ``helper.py`` takes the requests and sends the keys.
 
 ``circle.remaining()`` are the members who have neither left nor been removed for good. The
-``takers`` of a poster are its hosts, and its helpers if it has a room. Each takes 100 requests for
-one poster. Each entry of the minutes names the one before it, so entries are written under
-``circles.lock``.
+``takers`` of a poster are its hosts, and its helpers if it has a room. Each takes up to 100
+requests for one poster. Each entry of the minutes names the one before it, so entries are written
+under ``circles.lock``.
 """
 
 import asyncio
@@ -126,7 +126,7 @@ def is_hosting(service: Service) -> bool:
 def can_have_host(service: Service, circle: Circle) -> bool:
     """Return whether somebody is known who could host the people who use a circle's poster.
 
-    That is the owner, the owner's own host, or somebody who has offered the circle a site.
+    That is the owner if hosting is on, the owner's own host, or whoever offers the circle a site.
     """
     is_known = is_hosting(service) or service.settings.hosted or circle.host_origins()
     return circle.group is not None and bool(is_known)

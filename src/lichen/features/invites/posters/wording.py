@@ -17,8 +17,8 @@ OBSTACLES = {
 }
 """Why a helper gets no requests, by ``PosterRow.obstacle``.
 
-"unlisted": newcomers cannot find a helper whom the link does not name. "full": the helper has taken
-the 100 requests that one poster allows. A new poster mends both.
+"unlisted": the link does not name the helper, and the room cannot list them. "full": the helper has
+taken the 100 requests that each may take for one poster. A new poster mends both.
 """
 WARNINGS = {
     "exposed": N_("Replace the poster: somebody who was removed could read new requests."),
