@@ -148,7 +148,7 @@ class SaveReceipt(Effect, frozen=True):
 
 
 class SaveOtherBranch(Effect, frozen=True):
-    """Save that a peer has sent an own message of another branch, so it accepts none of this."""
+    """Save that a peer has another branch of the own feed, and so accepts none of this one."""
 
     peer: FeedId
 
@@ -221,7 +221,7 @@ class SaveClaims(Effect, frozen=True):
 
     claims: dict[FeedId, int]
     unasked: tuple[FeedId, ...] = ()
-    """Those of them to which only a site or the local network has led."""
+    """The peers in ``claims`` to which only a site or the local network has led."""
 
 
 class ReadBlob(Effect, frozen=True):

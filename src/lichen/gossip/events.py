@@ -78,13 +78,13 @@ class Started(Event, frozen=True):
     distrusted: tuple[FeedId, ...] = ()
     """Peers that once sent a message that failed its audit."""
     members: tuple[FeedId, ...] = ()
-    """As in ``MembersChanged``."""
+    """The known members of the owner's private groups, oldest first."""
     blob_limit: int = BLOB_BYTES_MAX
     """Only blobs smaller than this are fetched."""
     own_claims: tuple[tuple[FeedId, int], ...] = ()
-    """As in the last ``SaveClaims`` under the same guard."""
+    """The last own sequence of each peer, from the last ``SaveClaims`` under the same guard."""
     unasked: tuple[FeedId, ...] = ()
-    """Likewise."""
+    """The peers in ``own_claims`` to which only a site or the local network has led."""
 
 
 class Connected(Event, frozen=True):
@@ -208,7 +208,7 @@ class AddressesOffered(Event, frozen=True):
 
 
 class OwnAddressesChanged(Event, frozen=True):
-    """The addresses at which mutual follows can dial this peer; none withdraws earlier ones."""
+    """The addresses at which mutual follows can dial this peer. If empty, all are withdrawn."""
 
     addresses: tuple[str, ...]
 
@@ -225,7 +225,7 @@ class LinksChanged(Event, frozen=True):
 
     is_metered: bool | None = None
     dials_all: bool | None = None
-    """All saved addresses and friends nearby are dialled, until each True was followed by False."""
+    """True asks to dial all saved addresses and friends nearby; False ends one such request."""
     allows_loopback: bool | None = None
     """Friends may tell addresses of this machine, as in tests."""
 
@@ -533,7 +533,7 @@ class Stalled(Event, frozen=True):
     """The shell could read no socket for a while, and the core's clock has left that time out."""
 
     total_s: float
-    """All such time so far."""
+    """The time that the core's clock has left out so far, in all stalls together."""
 
 
 class ReadingHeld(Event, frozen=True):
@@ -556,7 +556,7 @@ class NetworkChanged(Event, frozen=True):
 
 
 class ClockSet(Event, frozen=True):
-    """The wall clock was set; ``clock_ms`` as in ``Started``."""
+    """The wall clock was set. ``clock_ms`` is the new Unix time at second 0 of the core's clock."""
 
     clock_ms: float
 

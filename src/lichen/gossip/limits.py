@@ -28,13 +28,13 @@ STALL_S = 3.0
 """A peer that claims messages and sends none for this long loses the feed to another peer."""
 
 FEED_STALL_S = 20.0
-"""The same for one feed while the peer sends other feeds: it may only be waiting for its turn."""
+"""Like ``STALL_S``, for one feed while the peer sends others: it may only await its turn."""
 
 BROKEN_PROMISES_MAX = 3
 """After this many failures to send a feed, a peer is asked for it only as a last resort."""
 
 LIAR_RETRY_S = 60.0
-"""The wait before such a peer is asked again."""
+"""The wait before a peer that has reached ``BROKEN_PROMISES_MAX`` is asked for the feed again."""
 
 RESYNC_S_MIN = 1.0
 """The interval between repeated requests after a gap, so that a peer cannot make us flood it."""
@@ -46,7 +46,7 @@ REMINDERS_PER_SESSION_MAX = 3
 """Notes in one session for a feed that the peer has declined, each for further messages."""
 
 REMINDED_SESSIONS_MAX = 3
-"""Sessions with such notes, after which the peer evidently does not want the feed."""
+"""Sessions that note a declined feed again, after which the peer evidently does not want it."""
 
 NOTES_PER_FRAME_MAX = 2_000
 """About 130 kB of JSON, which fits every peer's frame limit and is written at once."""
@@ -58,7 +58,7 @@ EBT_ANSWER_S_MAX = 15.0
 """Without the peer's first notes after this long, feeds are requested one by one instead."""
 
 EBT_NOTES_S_MAX = 600.0
-"""The same while first notes are arriving: at 1,200 bit/s those of 200 feeds take 80 s."""
+"""The longest wait for first notes that are arriving: at 1,200 bit/s, 200 feeds take 80 s."""
 
 EBT_NOTE_S = 1.0
 """The time that one of our first notes may take to reach the peer, which cannot answer before."""
@@ -76,13 +76,16 @@ EBT_RETRY_S = 10.0
 """The delay before an ended ebt.replicate call of ours is reopened."""
 
 EBT_RETRIES_MAX = 5
-"""Such retries on one connection; after that the peer evidently refuses EBT."""
+"""Times that ebt.replicate is reopened on one connection; then the peer evidently refuses EBT."""
 
 SAVE_CLOCK_S = 60.0
 """How soon a peer's clock is saved during a session, once it names further feeds."""
 
 RESAVE_CLOCK_S = 3_600.0
-"""The same if only sequences have changed. After a crash, a clock only says which feeds it has."""
+"""How soon a peer's clock is saved again during a session, if only sequences have changed.
+
+After a crash, a clock only says which feeds the peer has.
+"""
 
 # Invalid messages.
 
@@ -101,16 +104,19 @@ With half as many the store ran dry between steps, and a first sync took a tenth
 """
 
 PENDING_MESSAGES_LOW = 2_500
-"""Reading resumes at or below this."""
+"""Messages of one connection waiting for the store, at or below which reading may resume."""
 
 PENDING_BYTES_HIGH = 4 * 1024 * 1024
-"""The same in bytes, since 4,000 of the longest messages would be 96 MB."""
+"""Like ``PENDING_MESSAGES_HIGH`` in bytes, since 4,000 of the longest messages would be 96 MB."""
 
 PENDING_BYTES_LOW = PENDING_BYTES_HIGH // 2
-"""Reading resumes at or below this."""
+"""Bytes of one connection waiting for the store, at or below which reading may resume."""
 
 PENDING_TRUSTED_FACTOR = 2
-"""Multiplies these four for a trusted peer: a long log needs large commits to write little."""
+"""Multiplies the limits of pending messages and bytes for a trusted peer.
+
+A long log needs large commits to write little.
+"""
 
 INGEST_BATCH_MAX = 1_000
 """Messages in one ``Ingest``: more would hold up the other peers' messages in the store."""
@@ -139,19 +145,19 @@ HISTORY_ROUND_S = 60.0
 """Pause before a feed whose stream has ended is asked for again."""
 
 HISTORY_DOUBLINGS_MAX = 6
-"""How often that pause doubles for a feed that the peer does not serve: up to about an hour."""
+"""How often ``HISTORY_ROUND_S`` doubles for a feed that is not served: up to about an hour."""
 
 HISTORY_SERVED_FRIEND_MAX = 256
 """Streams catching up at once for a peer that we replicate; further ones wait their turn."""
 
 HISTORY_SERVED_STRANGER_MAX = 8
-"""The same for a stranger."""
+"""Streams catching up at once for a stranger."""
 
 HISTORY_KEPT_FRIEND_MAX = 5_000
 """Streams open in all (catching up, live and waiting): old peers open one per feed."""
 
 HISTORY_KEPT_STRANGER_MAX = 1_000
-"""The same for a stranger."""
+"""Streams open in all for a stranger."""
 
 # Calls and connections.
 
@@ -165,16 +171,19 @@ HISTORY_CALLS_BURST_MAX = 70_000
 """Calls of createHistoryStream, which count apart: a pub without EBT makes one for every feed."""
 
 HISTORY_CALLS_PER_S_MAX = 250.0
-"""Their sustained rate: go-ssb and scuttlego may ask for all feeds again every five minutes."""
+"""The sustained rate of createHistoryStream calls.
+
+go-ssb and scuttlego may ask for all feeds again every five minutes.
+"""
 
 PING_S = 300.0
 """The interval of gossip.ping, as in JavaScript peers."""
 
 PING_S_MIN = 10.0
-"""The shortest interval that a caller may ask for."""
+"""The shortest ping interval that a caller may ask for."""
 
 PING_S_MAX = 1_800.0
-"""The longest interval that a caller may ask for."""
+"""The longest ping interval that a caller may ask for."""
 
 PING_ANSWER_S_MIN = 1.0
 """Pings that come faster than this are not answered."""
@@ -217,7 +226,10 @@ REDIAL_S_MIN = 20.0
 """Between dials to peers whose links fell silent: longer than a dial's timeout."""
 
 REDIAL_SHARE = 0.02
-"""The same as a share of the time since: some 220 dials until the usual backoff takes over."""
+"""The wait between dials to peers whose links fell silent, as a share of the time since then.
+
+That makes some 220 dials until the usual backoff takes over.
+"""
 
 # Dialling.
 
@@ -246,16 +258,16 @@ BACKOFF_S_MAX = 3 * 3600.0
 """The longest wait: an address that brings nothing costs about nine dials a day."""
 
 FRIEND_WAIT_S_MAX = 600.0
-"""The same for friends, joined rooms and peers that the user asked for in this run."""
+"""The longest wait for friends, joined rooms and peers that the user asked for in this run."""
 
 SCOUT_WAIT_S_MIN = 30.0
 """First wait of a stranger's offered address, four times longer each time: most are dead."""
 
 SCOUT_S = 100.0
-"""Average time between dials to such addresses, however many there are: 864 a day."""
+"""Average time between dials to strangers' offered addresses, however many there are: 864 a day."""
 
 SCOUTS_BURST_MAX = 256
-"""How many of them may be dialled in a burst: the whole shortlist."""
+"""Offered addresses of strangers that may be dialled in a burst: the whole shortlist."""
 
 LASTING_S = 3600.0
 """A connection that lasted so long resets the wait although it brought nothing: it was cheap."""
@@ -272,7 +284,7 @@ LINKS_MAX = 8
 """Dialled links: each costs one note for every message, and further ones gain little time."""
 
 LINKS_METERED_MAX = 4
-"""The same on a metered line: half the notes, and still two carriers for most feeds."""
+"""Dialled links on a metered line: half the notes, and still two carriers for most feeds."""
 
 CHOSEN_LINKS_MIN = 2
 """Slots left however many links the user asked for: one for a friend, one for taking turns."""
@@ -281,7 +293,7 @@ NEW_NEIGHBOUR_S = 24 * 3600.0
 """Between two unknown peers that replace a link: with 10,000 feeds each costs 1.2 MB of notes."""
 
 TRIAL_S = 3600.0
-"""Such a peer is the last to lose its slot for this long, so that it can deliver what it has."""
+"""A new neighbour is the last to lose its slot for this long, so that it can deliver."""
 
 TURN_S = 600.0
 """Between turns of friends and saved addresses that have no slot and brought nothing new."""
@@ -302,16 +314,17 @@ MASS_FAILURE_S = 10.0
 """Half of the neighbours lost within this time have a common cause."""
 
 SEARCH_S = 30.0
-"""How long more dials are allowed after that, after sleep and in a new network."""
+"""How long more dials are allowed after a mass failure, after sleep and in a new network."""
 
 SEARCH_DIALS_MAX = 48
-"""Concurrent dials then: enough to fill all slots if four of five addresses stay silent."""
+"""Concurrent dials during ``SEARCH_S``: they fill all slots if four of five addresses are silent.
+"""
 
 SILENT_S = 1.5
 """A peer that has not answered its probe for this long is redialled while the probe continues."""
 
 SILENT_AFTER_SLEEP_S = 0.5
-"""The same after sleep, which few connections survive: some three usual round trips."""
+"""Like ``SILENT_S`` after sleep, which few connections survive: some three usual round trips."""
 
 OFFERS_LISTED_MAX = 256
 """Offered addresses of friends, and of others, that are compared: about a millisecond of work."""
@@ -337,7 +350,7 @@ STAGED_PEERS_MAX = 200
 """Peers listed as nearby: more than a large hall holds, and a bound on fake announcements."""
 
 STAGED_ADDRESSES_MAX = 4
-"""Addresses of one of them: a machine has few interfaces, and anybody may announce wrong ones."""
+"""Addresses of one nearby peer: a machine has few, and anybody may announce wrong ones."""
 
 # The own feed's recovery.
 
@@ -354,7 +367,7 @@ WITNESS_S_MAX = 24 * 3600.0
 """How long a disconnected peer counts as heard from. A host that is away longer may be behind."""
 
 GUARD_QUIET_S = 10.0
-"""And nothing new may have come for the own feed for so long."""
+"""How long nothing new may have come for the own feed before the guard lifts itself."""
 
 GUARD_GONE_S = 24 * 3600.0
 """How long a disconnected peer's unmet claim on the own feed holds the guard.
@@ -404,13 +417,13 @@ WANTS_REMEMBERED_FRIEND_MAX = 5_000
 """Wants of a replicated peer that are remembered, to notify it when the blob arrives."""
 
 WANTS_REMEMBERED_STRANGER_MAX = 100
-"""The same for a stranger."""
+"""Wants of a stranger that are remembered."""
 
 WANTS_BYTES_MAX = 1024 * 1024
 """A longer object of wants is not read: it would name some 16,000 blobs in one frame."""
 
 WANTS_PER_FRAME_MAX = 2_000
-"""About 120 kB of JSON."""
+"""Wants and haves in one frame: about 120 kB of JSON."""
 
 WANT_CALLS_MAX = 20
 """Times a peer may call createWants on one connection: each one costs the whole set."""
@@ -419,13 +432,16 @@ WANT_ANSWER_S = 2.0
 """The wait for a peer's answer to a want, before createWants may be called again."""
 
 WANT_RENEWALS_MAX = 4
-"""Such further calls on one connection. ssb-blobs needs one, at a time that we can only guess."""
+"""Further createWants calls that we make on one connection.
+
+ssb-blobs needs one, at a time that we can only guess.
+"""
 
 HAVES_REMEMBERED_FRIEND_MAX = 1_000
 """Blobs that a replicated peer has announced and that we do not want yet; the oldest is dropped."""
 
 HAVES_REMEMBERED_STRANGER_MAX = 100
-"""The same for a stranger."""
+"""Blobs that a stranger has announced and that we do not want yet; the oldest is dropped."""
 
 BLOBS_PER_HAS_MAX = 1_000
 """Ids in one blobs.has or blobs.size."""
@@ -434,7 +450,7 @@ BLOBS_SERVED_FRIEND_MAX = 1_000
 """Outstanding blob requests of a peer, served in turn: JavaScript peers ask for all at once."""
 
 BLOBS_SERVED_STRANGER_MAX = 32
-"""The same for a stranger."""
+"""Outstanding blob requests of a stranger."""
 
 DOWNLOADS_MAX = 8
 """Peers that we download from at once.
@@ -458,7 +474,7 @@ REQUESTS_PER_PEER_MAX = BLOBS_SERVED_STRANGER_MAX
 """Concurrent requests to one peer, which may regard us as a stranger."""
 
 REQUESTS_MAX = 64
-"""With this many in all, only idle peers are asked: each download may hold a file open."""
+"""With this many blob requests in all, only idle peers are asked: each may hold a file open."""
 
 DOWNLOAD_CHECK_S = 0.5
 """Between checks of the running downloads for stalls, and for faster peers."""
@@ -467,13 +483,16 @@ RIVAL_S_MIN = 2.0
 """A rate is judged after this time, in which TCP speeds up. A rival must save as much."""
 
 RIVAL_BACKOFF = 5
-"""Multiplies that time after each rival of a download, because a rival that loses wastes bytes."""
+"""Multiplies the wait for a download's next rival after each one, since a loser wastes bytes."""
 
 RIVAL_TRIAL_S_MIN = 10.0
 """If a download needs so much longer, an idle peer is tried although it is not known to be fast."""
 
 RIVAL_TRIAL_BYTES_MIN = 1_000_000
-"""Only for blobs of this size: a peer sends some 300 kB before it learns that it has lost."""
+"""The smallest blob for which an idle peer is tried although it is not known to be fast.
+
+A peer sends some 300 kB before it learns that it has lost.
+"""
 
 TRANSFERS_REMEMBERED_MAX = 256
 """Blobs for which the time of the last byte is kept: more than are in transfer at once."""

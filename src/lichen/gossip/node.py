@@ -275,8 +275,8 @@ class Node:
     def calls_max(self, peer: FeedId) -> int:
         """Return how many calls a peer may have open at once on its connection."""
         is_friend = self._state.replication.is_wanted(peer)
-        kept = HISTORY_KEPT_FRIEND_MAX if is_friend else HISTORY_KEPT_STRANGER_MAX
-        return kept + OTHER_CALLS_MAX
+        streams_max = HISTORY_KEPT_FRIEND_MAX if is_friend else HISTORY_KEPT_STRANGER_MAX
+        return streams_max + OTHER_CALLS_MAX
 
     def blobs_moved_at(self, blobs: Iterable[BlobId]) -> float:
         """Return when the transfer of any of these blobs last made progress, or ``-inf``."""
@@ -400,7 +400,9 @@ class Node:
         sources = self._state.ebt.sources
         lacking = self.lacking().values()
         return NodeStatus(
-            peers=tuple(each.status() for each in state.sessions.values() if not each.is_to_member),
+            peers=tuple(
+                session.status() for session in state.sessions.values() if not session.is_to_member
+            ),
             staged=self._lifecycle.nearby.staged(),
             addresses=self._lifecycle.addresses(),
             hops_max=state.replication.hops_max,
@@ -507,7 +509,7 @@ class Node:
 
     def _on_feeds_sought(self, event: events.FeedsSought, now: float) -> None:
         state = self._state
-        state.quotas.grant(event, sum(each.pending_bytes for each in state.sessions.values()))
+        state.quotas.grant(event, sum(session.pending_bytes for session in state.sessions.values()))
         if state.replication.set_extra(state.quotas.feeds()):
             self._update_replication(now)
         else:

@@ -75,11 +75,11 @@ class Choice(msgspec.Struct, frozen=True):
     why: Why
     is_friend: bool
     carries: int
-    """Wanted feeds that it carries."""
+    """The number of wanted feeds that the peer carries."""
     scarce: int
-    """Those of them that fewer than two other neighbours carry."""
+    """How many of the feeds in ``carries`` are carried by fewer than two other neighbours."""
     is_estimate: bool
-    """It has sent no notes yet: both numbers come from the follow graph."""
+    """The peer has sent no notes yet, so ``carries`` and ``scarce`` come from the follow graph."""
     brought: int
     """New messages on this link; for a candidate, on its last one."""
     misses: int = 0
@@ -87,7 +87,10 @@ class Choice(msgspec.Struct, frozen=True):
     next_at: float | None = None
     last_error: str | None = None
     is_stranger: bool = False
-    """It called us and its feed is not wanted, so what it carries is in nobody else's figures."""
+    """The peer called us and its feed is not wanted.
+
+    The feeds that it carries do not count in the figures of other peers.
+    """
 
 
 class Choices(msgspec.Struct, frozen=True):
@@ -115,15 +118,15 @@ def explain(
     """Report the links and candidates with the figures that ``Neighbours`` uses."""
     links = neighbours.links()
     cover = neighbours.cover(links)
-    friends = [each for each in links if neighbours.is_friend(each.peer)]
+    friends = [link for link in links if neighbours.is_friend(link.peer)]
     described = {
-        each.peer: _link(neighbours, each, cover, _why(state, neighbours, each, friends, now))
-        for each in state.sessions.values()
-        if not each.is_to_member
+        link.peer: _link(neighbours, link, cover, _why(state, neighbours, link, friends, now))
+        for link in state.sessions.values()
+        if not link.is_to_member
     }
     entries = sorted(
         neighbours.schedule.entries(),
-        key=lambda each: (each.is_dialling, not each.is_offered, neighbours.rank(each, cover)),
+        key=lambda entry: (entry.is_dialling, not entry.is_offered, neighbours.rank(entry, cover)),
         reverse=True,
     )
     may_need = neighbours.needs()
@@ -169,7 +172,9 @@ def _why(
     if link.source == FROM_SITE:
         return "site"
     entries = neighbours.schedule.of(link.peer)
-    if link.is_pinned or any(each.autoconnect and each.source != FROM_FRIEND for each in entries):
+    if link.is_pinned or any(
+        entry.autoconnect and entry.source != FROM_FRIEND for entry in entries
+    ):
         return "asked"
     if friends == [link]:
         return "friend"

@@ -156,5 +156,5 @@ class Unboxer:
         self._body_tag = tag
         return offset
 
-    def _fail(self, reason: str, words: str) -> None:
-        self.error = RemoteProtocolError(reason, words)
+    def _fail(self, reason: str, message: str) -> None:
+        self.error = RemoteProtocolError(reason, message)

@@ -150,8 +150,8 @@ class Connection:
             self.close_reason = NORMAL_END
             return []
         else:
-            words = "the connection ended without a goodbye: cut off, or the peer crashed"
-            error = RemoteProtocolError("unexpected-hangup", words)
+            message = "the connection ended without a goodbye: cut off, or the peer crashed"
+            error = RemoteProtocolError("unexpected-hangup", message)
         self._give_up(error.reason)
         raise error
 

@@ -60,8 +60,8 @@ def parse_plain(data: bytes) -> Announcement | None:
         text = data.decode()
     except UnicodeDecodeError:
         return None
-    found = _read(text)
-    return None if found is None else Announcement(*found, is_verified=False)
+    parsed = _read(text)
+    return None if parsed is None else Announcement(*parsed, is_verified=False)
 
 
 def parse_signed(data: bytes, network_key: bytes) -> Announcement | None:
@@ -81,10 +81,10 @@ def parse_signed(data: bytes, network_key: bytes) -> Announcement | None:
     address = value.get("address") if isinstance(value, dict) else None
     if not isinstance(address, str):
         return None
-    found = _read(address)
-    if found is None:
+    parsed = _read(address)
+    if parsed is None:
         return None
-    peer, addresses = found
+    peer, addresses = parsed
     public = feed_key_bytes(peer)
     is_verified = verify_signature(public, signature, _signed_text(address))
     return Announcement(peer, addresses, is_verified)

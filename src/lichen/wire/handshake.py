@@ -176,9 +176,9 @@ class Handshake:
 
     def receive_eof(self) -> RemoteProtocolError:
         """Abort because the other side hung up, and return the error to raise."""
-        reason, words = HANGUP_ERRORS[self.state]
+        reason, message = HANGUP_ERRORS[self.state]
         self.close()
-        return RemoteProtocolError(reason, words)
+        return RemoteProtocolError(reason, message)
 
     def data_to_send(self) -> bytes:
         """Return and clear the bytes queued for the socket."""

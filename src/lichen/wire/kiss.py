@@ -51,19 +51,19 @@ class KissReader:
     def receive_frames(self, data: bytes) -> list[tuple[bytes, bytes]]:
         """Return the command and the content of each frame that these bytes complete."""
         if self._begun is None:
-            _, found, data = data.partition(_FEND)
-            if not found:
+            _, delimiter, data = data.partition(_FEND)
+            if not delimiter:
                 return []
         *pieces, rest = ((self._begun or b"") + data).split(_FEND)
         self._begun = rest if len(rest) <= _ESCAPED_BYTES_MAX else None
         frames = (
-            (each[:1], _unescape(each[1:])) for each in pieces if each[:1] in {DATA, HARDWARE}
+            (piece[:1], _unescape(piece[1:])) for piece in pieces if piece[:1] in {DATA, HARDWARE}
         )
         return [(command, frame) for command, frame in frames if 0 < len(frame) <= FRAME_BYTES_MAX]
 
 
 def _unescape(piece: bytes) -> bytes:
-    """Return the bytes of a frame, or none if an escape is invalid."""
+    """Return the bytes of a frame, or empty bytes if an escape is invalid."""
     if piece.count(_FESC) != piece.count(_ESCAPED_FEND) + piece.count(_ESCAPED_FESC):
         return b""
     return piece.replace(_ESCAPED_FEND, _FEND).replace(_ESCAPED_FESC, _FESC)
@@ -93,7 +93,7 @@ def split_header(frame: bytes) -> tuple[bytes, str]:
     if not frame.startswith(_shift(_DESTINATION)):
         return frame, ""
     addresses = frame[: _ADDRESSES_MAX * _ADDRESS_BYTES]
-    end = next((place for place, byte in enumerate(addresses, start=1) if byte & 1), 0)
+    end = next((position for position, byte in enumerate(addresses, start=1) if byte & 1), 0)
     has_source = end >= 2 * _ADDRESS_BYTES and end % _ADDRESS_BYTES == 0
     if not has_source or not frame.startswith(_UI_WITHOUT_LAYER_3, end):
         return frame, ""

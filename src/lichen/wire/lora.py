@@ -62,13 +62,13 @@ class Lora(msgspec.Struct, frozen=True):
 @lru_cache(maxsize=2048)
 def longest_airtime_s(bitrate: int, frame_bytes: int) -> float:
     """Return the most that a frame takes with any settings that a rounded bit rate can mean."""
-    return max((each.airtime_s(frame_bytes) for each in _settings_for(bitrate)), default=0.0)
+    return max((lora.airtime_s(frame_bytes) for lora in _settings_for(bitrate)), default=0.0)
 
 
 @lru_cache(maxsize=16)
 def _settings_for(bitrate: int) -> tuple[Lora, ...]:
     return tuple(
-        each
-        for each in starmap(Lora, product(SPREADING_FACTORS, BANDWIDTHS_HZ, CODING_RATES))
-        if bitrate <= ROUNDING_MAX * each.bitrate or bitrate == float(f"{each.bitrate:.1g}")
+        lora
+        for lora in starmap(Lora, product(SPREADING_FACTORS, BANDWIDTHS_HZ, CODING_RATES))
+        if bitrate <= ROUNDING_MAX * lora.bitrate or bitrate == float(f"{lora.bitrate:.1g}")
     )

@@ -24,7 +24,7 @@ from lichen.wire.lora import Lora
 FREQUENCY_MHZ_MIN = 150
 FREQUENCY_MHZ_MAX = 960
 REPLY_S_MAX = 2.0
-"""After this, a request or its reply was lost."""
+"""The wait for a reply, after which the request or the reply counts as lost."""
 ATTEMPTS_MAX = 4
 """So many attempts fail before that is a fault. Opening the port restarts some boards."""
 CHECK_S = 5.0
@@ -60,9 +60,12 @@ class Board:
     def __init__(self, frequency_hz: int, lora: Lora) -> None:
         self.is_ready = False
         self.fault: Fault | None = None
-        """With ``transmitter`` it stays ready, because only a frame can show that it works."""
+        """What is wrong with the board; None if no fault is known.
+
+        With ``transmitter`` the board stays ready, because only a frame can show that it works.
+        """
         self.outcome: Outcome | None = None
-        """That of the last frame, once it has ended."""
+        """What became of the last frame; None until it has ended."""
         self.wake_at = 0.0
         self._settings = struct.pack(
             "<IIBB", frequency_hz, lora.bandwidth_hz, lora.spreading_factor, lora.coding_rate

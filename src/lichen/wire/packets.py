@@ -106,8 +106,8 @@ class FrameReader:
                 self.is_ended = True
                 break
             if length > FRAME_BYTES_MAX:
-                words = f"a frame of {length} bytes, more than {FRAME_BYTES_MAX}"
-                self.error = RemoteProtocolError("frame-too-long", words)
+                message = f"a frame of {length} bytes, more than {FRAME_BYTES_MAX}"
+                self.error = RemoteProtocolError("frame-too-long", message)
                 break
             if flags & BODY_TYPE_MASK == BODY_TYPE_UNUSED:
                 self.error = RemoteProtocolError("frame-body-type", "a frame of no known type")

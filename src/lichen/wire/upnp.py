@@ -21,11 +21,14 @@ SEARCHES = tuple(
 )
 SEARCH_ALL = f"{_SEARCH}ST: ssdp:all\r\n\r\n".encode()
 XML_BYTES_MAX = 128 * 1024
-"""The rest is not read; descriptions have a few thousand bytes."""
+"""Bytes of an XML text that are read; descriptions have a few thousand."""
 URL_CHARACTERS_MAX = 1024
-"""Real ones have fewer than a hundred."""
+"""The longest URL that is accepted; real ones have fewer than a hundred characters."""
 SERVICES_MAX = 8
-"""Routers list one for each line and protocol, of which one is connected."""
+"""Services taken from a description.
+
+Routers list one for each line and protocol, of which one is connected.
+"""
 
 _find_location = re.compile(r"^location:[ \t]*+(\S+)", re.IGNORECASE | re.MULTILINE).search
 _find_subjects = re.compile(r"^(?:st|usn):(.*)", re.IGNORECASE | re.MULTILINE).findall
@@ -54,11 +57,11 @@ class Service(msgspec.Struct, frozen=True):
 def parse_location(data: bytes) -> Url | None:
     """Return the URL of the description, unless another kind of device answers the search."""
     text = data.decode("latin-1")
-    found = _find_location(text)
+    match = _find_location(text)
     subjects = _find_subjects(text)
-    if found is None or (subjects and not any(map(_find_router, subjects))):
+    if match is None or (subjects and not any(map(_find_router, subjects))):
         return None
-    return _parse_url("", found[1])
+    return _parse_url("", match[1])
 
 
 def parse_services(data: bytes, location: Url) -> list[Service]:

@@ -45,7 +45,7 @@ ADDRESSES_MAX = 8
 ARGS_BYTES_MAX = 4096
 """A longer argument is ignored; eight tunnel addresses take a third of it."""
 BURST_MAX = 5
-"""Lists of one friend that are used at once: after a start, its ways get ready one by one."""
+"""Lists of one friend that are used at once: after a start, its addresses come one by one."""
 CHANGE_S = 60.0
 """The interval between further lists of a friend, each of which costs writes and dials."""
 
@@ -63,10 +63,10 @@ class AddressCalls(CallPart):
         super().__init__(state)
         self._schedule = schedule
         self._own: tuple[str, ...] | None = None
-        """None while this peer has never offered any."""
+        """The own addresses; None while this peer has never offered any."""
         self._waiting: dict[ConnectionId, bytes] = {}
         self._spent_until: dict[FeedId, float] = {}
-        """When a friend has its whole burst again. It outlasts connections."""
+        """When each friend may again send ``BURST_MAX`` lists at once. It outlasts connections."""
         self.methods = {ADDRESSES: Method(CallKind.ASYNC, self._serve)}
         self.timers = {"addresses": self._use_waiting}
         self.events = {OwnAddressesChanged: self._on_own_changed}
@@ -153,14 +153,14 @@ def _usable(texts: list[object], peer: FeedId, *, allows_loopback: bool) -> Iter
                 yield text
             continue
         try:
-            found = parse_addresses(text)[0]
+            address = parse_addresses(text)[0]
         except AddressError:
             continue
-        if not isinstance(found, NetAddress) or found.key != peer or not found.port:
+        if not isinstance(address, NetAddress) or address.key != peer or not address.port:
             continue
-        host = found.host
-        is_literal = is_ip(found.host) and "%" not in found.host
+        host = address.host
+        is_literal = is_ip(address.host) and "%" not in address.host
         if _match_onion(host):
-            yield encode_address(NetAddress(host, found.port, peer, transport="onion"))
+            yield encode_address(NetAddress(host, address.port, peer, transport="onion"))
         elif is_literal and is_public(host, set(), allows_loopback=allows_loopback):
-            yield encode_address(NetAddress(host, found.port, peer))
+            yield encode_address(NetAddress(host, address.port, peer))

@@ -144,7 +144,9 @@ class BlobDownloads(CallPart):
             # If only the line was down, the answer to this want shows that it is back.
             self._blobs.repeat(self._blobs.peers[first.connection], [first.blob])
         else:  # a peer that has slowed down holds only one blob for longer than a stall
-            self._withdraw([each for each in queued if now >= each.since + DOWNLOAD_STALL_S])
+            self._withdraw(
+                [download for download in queued if now >= download.since + DOWNLOAD_STALL_S]
+            )
 
     def _check_rival(self, download: Download, now: float) -> None:
         rival = download.rival

@@ -185,11 +185,11 @@ class BlobCalls(CallPart):
         self._blobs.peers[session.connection].changes_call = 0
 
     def _answer_ids(self, session: Session, event: CallReceived, _now: float) -> None:
-        asked = parse_ids(event.args)
-        if isinstance(asked, str):
-            session.end_call(self._state.out, event.call, asked)
+        ids_or_error = parse_ids(event.args)
+        if isinstance(ids_or_error, str):
+            session.end_call(self._state.out, event.call, ids_or_error)
             return
-        ids, is_list = asked
+        ids, is_list = ids_or_error
         peer = self._blobs.peers[session.connection]
         sizes = [self._blobs.size_for(peer, blob) for blob in ids]
         answers: list[object] = list(sizes)
@@ -317,8 +317,8 @@ class BlobCalls(CallPart):
 
     def _receive_haves(self, session: Session, event: AnswerReceived, _now: float) -> None:
         peer = self._blobs.peers[session.connection]
-        asked = peer.has_calls.pop(event.call)
-        for blob, has_it in zip(asked, parse_haves(event.body, len(asked)), strict=False):
+        blobs = peer.has_calls.pop(event.call)
+        for blob, has_it in zip(blobs, parse_haves(event.body, len(blobs)), strict=False):
             if has_it:
                 self._receive_claim(session, peer, blob, None)
 
@@ -356,11 +356,11 @@ class BlobCalls(CallPart):
         if peer is None:
             return
         while (peer.news or peer.must_send) and not session.awaits_drain:
-            some = dict(list(peer.news.items())[:WANTS_PER_FRAME_MAX])
-            for blob in some:
+            notices = dict(list(peer.news.items())[:WANTS_PER_FRAME_MAX])
+            for blob in notices:
                 del peer.news[blob]
-            self._send_notices(session, peer, some)
-            if any(number < 0 for number in some.values()):
+            self._send_notices(session, peer, notices)
+            if any(number < 0 for number in notices.values()):
                 self._expect_answers(peer, now)
             session.throttle(self._state.out, now)
         if peer.served and not session.awaits_drain:
@@ -368,22 +368,22 @@ class BlobCalls(CallPart):
             if run is not None:
                 self._state.out.append(run)
 
-    def _send_notices(self, session: Session, peer: BlobPeer, some: dict[BlobId, int]) -> None:
+    def _send_notices(self, session: Session, peer: BlobPeer, notices: dict[BlobId, int]) -> None:
         peer.must_send = False
         if peer.their_call:
-            item = SendItems(peer.their_call, BodyType.JSON, (encode_wants(some),))
+            item = SendItems(peer.their_call, BodyType.JSON, (encode_wants(notices),))
             session.send(self._state.out, item)
-        wanted = tuple(blob for blob, number in some.items() if number < 0)
+        wanted = tuple(blob for blob, number in notices.items() if number < 0)
         for blob in wanted:
             if blob not in self._blobs.wants:  # a missing blob has no size to look up
                 self._blobs.offer(peer, blob)
         if not peer.is_legacy:
             return
         for start in range(0, len(wanted), BLOBS_PER_HAS_MAX):
-            asked = wanted[start : start + BLOBS_PER_HAS_MAX]
-            args = orjson.dumps([asked])
+            batch = wanted[start : start + BLOBS_PER_HAS_MAX]
+            args = orjson.dumps([batch])
             call = session.open_call(self._state.out, _HAS, args, CallKind.ASYNC, self._haves)
-            peer.has_calls[call] = asked
+            peer.has_calls[call] = batch
 
     def save_pushes(self) -> None:
         """Save the pushes that have changed."""

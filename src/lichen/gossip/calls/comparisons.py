@@ -60,7 +60,7 @@ class Comparisons(CallPart):
         return feed in self._state.replication.fellows or feed in self._state.hosting.contacts
 
     def shown_by(self, peer: FeedId, feed: FeedId, since_s: float, now_s: float) -> int | None:
-        """Return how much of a fellow's feed one peer had at or after ``since_s``, or None."""
+        """Return how much of a fellow's feed a peer had at or after ``since_s``, if known."""
         for session in self._state.sessions.values():
             is_current = session.peer == peer and _current_at(session, now_s) >= since_s
             if is_current and (claim := self._claim(session, feed)) is not None:
@@ -73,7 +73,9 @@ class Comparisons(CallPart):
     ) -> list[FeedId]:
         """Return the feeds of others that were not compared at or after ``since_s``."""
         state = self._state
-        live = [each for each in state.sessions.values() if _current_at(each, now_s) >= since_s]
+        live = [
+            session for session in state.sessions.values() if _current_at(session, now_s) >= since_s
+        ]
 
         def is_heard(feed: FeedId) -> bool:
             sources = state.ebt.sources
@@ -81,8 +83,14 @@ class Comparisons(CallPart):
                 return False
             at_s, claim = self._closed.get(feed, (-inf, 0))
             claims = [claim] if at_s >= since_s else []
-            asked = (each for each in live if not (each.is_in_process and feed in stale))
-            claims += [found for each in asked if (found := self._claim(each, feed)) is not None]
+            eligible = (
+                session for session in live if not (session.is_in_process and feed in stale)
+            )
+            claims += [
+                live_claim
+                for session in eligible
+                if (live_claim := self._claim(session, feed)) is not None
+            ]
             return max(claims, default=inf) <= state.log.received(feed)
 
         return [feed for feed in feeds if feed != state.own and not is_heard(feed)]

@@ -113,8 +113,8 @@ class EbtCalls(CallPart):
 
     def review_rooms(self, now: float) -> list[Session]:
         """Start replicating with the peers that are no longer only rooms, and return them."""
-        skipped = (each for each in self._state.sessions.values() if each.is_only_room)
-        started = [each for each in skipped if not self._is_only_room(each)]
+        skipped = (session for session in self._state.sessions.values() if session.is_only_room)
+        started = [session for session in skipped if not self._is_only_room(session)]
         for session in started:
             session.is_only_room = session.refuses_history = False
             self.connected(session, now)

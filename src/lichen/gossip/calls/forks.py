@@ -27,7 +27,7 @@ class ForkProofs(CallPart):
     def __init__(self, state: CoreState) -> None:
         super().__init__(state)
         self._proofs: dict[ConnectionId, list[RawMessage]] = {}
-        """What each peer has sent; empty once the store has it."""
+        """The proof received on each connection; empty if it is unusable or the store has it."""
         self.methods = {FORK_PROOF: Method(CallKind.ASYNC, self._serve)}
         self.events = {ForkRecalled: self._on_recalled}
 

@@ -76,7 +76,7 @@ class HistoryCalls(CallPart):
             session.end_call(state.out, event.call, "too many streams")
 
     def _leave_to_ebt(self, session: Session, request: HistoryRequest, now: float) -> bool:
-        """Serve a feed by EBT only, if the peer would take it twice; return whether it would.
+        """Return whether to serve a feed by EBT only, because the peer would take it twice.
 
         Once asked for a receipt, ssb-replicate (npm) requests every feed in addition to EBT. It is
         recognised by a call for a feed that it has noted. It notes a feed that it had declined only

@@ -39,20 +39,23 @@ UNKNOWN = "not-introduced"
 USED_UP = "introducer-used-up"
 BUSY = "introducer-busy"
 REASONS = (UNKNOWN, USED_UP, BUSY)
-"""The errors of tunnels. The first does not reveal whether the target is present."""
+"""The errors of tunnels. ``UNKNOWN`` does not reveal whether the target is present."""
 
 TUNNELS_MAX = 64
 """Open tunnels: enough for eleven friends who all follow each other."""
 FRIEND_TUNNELS_MAX = 16
 """Tunnels from and to one friend, which share its connection."""
 PAIR_TUNNELS_MAX = 3
-"""Between two friends: both may dial at once, and a friend link needs another."""
+"""Open tunnels between two friends: both may dial at once, and a friend link needs another."""
 TUNNEL_S = 1.0
-"""Between a friend's tunnels after a burst: its targets would disconnect us for too many calls."""
+"""The interval between a friend's tunnels after a burst.
+
+Their targets would disconnect us for too many calls.
+"""
 TUNNELS_BURST = 32
 """Tunnels that a friend may ask for at once."""
 INVITES_BYTES_MAX = 64 << 10
-"""A friend's list of keys: twice as many as it can have links."""
+"""The size of a friend's list of keys: enough for twice as many friend links as it can have."""
 
 _decode_keys = msgspec.json.Decoder(frozenset[FeedId]).decode
 
@@ -63,10 +66,10 @@ class _Offer(msgspec.Struct):
     session: Session
     call: int
     invites: frozenset[FeedId] | None = None
-    """The keys of its friend links; None unless it has accepted."""
+    """The keys of the friend's friend links; None unless the friend has accepted the offer."""
     listed: bytes = b""
     spent_until: float = -inf
-    """When it has its whole burst of tunnels again."""
+    """When the friend may again ask for ``TUNNELS_BURST`` tunnels at once."""
 
 
 class _Tunnel(msgspec.Struct, frozen=True):
@@ -110,8 +113,8 @@ class Introducing(CallPart):
     def contacts_changed(self, contacts: Iterable[Contact]) -> None:
         """Apply new follows, unfollows and blocks among us and the connected peers."""
         if self._setting.is_on:
-            here = {self._state.own, *(each.peer for each in self._state.sessions.values())}
-            if any(each.source in here and each.target in here for each in contacts):
+            here = {self._state.own, *(session.peer for session in self._state.sessions.values())}
+            if any(contact.source in here and contact.target in here for contact in contacts):
                 self._review()
 
     def _is_eligible(self, session: Session) -> bool:
@@ -166,10 +169,13 @@ class Introducing(CallPart):
                 offer.session.end_call(out, self._offers.pop(peer).call)
         for session in self._state.sessions.values():
             self._offer(session)
-        for each in self._open_tunnels():
-            error = self._refusal(each.origin.peer, each.target.peer, each.invite)
+        for tunnel in self._open_tunnels():
+            error = self._refusal(tunnel.origin.peer, tunnel.target.peer, tunnel.invite)
             if error is not None:
-                for session, call in ((each.origin, each.call), (each.target, each.target_call)):
+                for session, call in (
+                    (tunnel.origin, tunnel.call),
+                    (tunnel.target, tunnel.target_call),
+                ):
                     session.end_call(out, call, error)
                     out.append(Relay(session.connection, CallEnded(call, error)))
         for peer, offer in self._offers.items():
@@ -183,10 +189,10 @@ class Introducing(CallPart):
         """Return the tunnels, without those whose calls have ended or lost their connections."""
         sessions = self._state.sessions
         self._tunnels = [
-            each
-            for each in self._tunnels
-            if (each.call in each.origin.calls and each.origin.connection in sessions)
-            or (each.target_call in each.target.calls and each.target.connection in sessions)
+            tunnel
+            for tunnel in self._tunnels
+            if (tunnel.call in tunnel.origin.calls and tunnel.origin.connection in sessions)
+            or (tunnel.target_call in tunnel.target.calls and tunnel.target.connection in sessions)
         ]
         return self._tunnels
 
@@ -195,7 +201,7 @@ class Introducing(CallPart):
         if offer.spent_until >= now + TUNNELS_BURST * TUNNEL_S:
             return True
         offer.spent_until = max(offer.spent_until, now) + TUNNEL_S
-        pairs = [{each.origin.peer, each.target.peer} for each in self._open_tunnels()]
+        pairs = [{tunnel.origin.peer, tunnel.target.peer} for tunnel in self._open_tunnels()]
         most = max(sum(peer in pair for pair in pairs) for peer in (origin, target))
         is_repeated = pairs.count({origin, target}) >= PAIR_TUNNELS_MAX
         return is_repeated or most >= FRIEND_TUNNELS_MAX or len(pairs) >= TUNNELS_MAX
@@ -205,9 +211,9 @@ class Introducing(CallPart):
     ) -> None:
         """Call the target of a friend's ``tunnel.connect``, or refuse."""
         out = self._state.out
-        asked = first_option(event.args)
-        peer = asked.get("target")
-        invite = asked.get("invite")
+        options = first_option(event.args)
+        peer = options.get("target")
+        invite = options.get("invite")
         peer = peer if is_feed_id(peer) else origin.peer
         invite = invite if is_feed_id(invite) else None
         error = self._refusal(origin.peer, peer, invite)

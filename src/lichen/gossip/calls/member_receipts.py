@@ -23,7 +23,7 @@ class _Requests(msgspec.Struct):
     """What one peer was asked, and has confirmed."""
 
     calls: dict[int, tuple[FeedId, int]] = {}
-    """The member and the sequence of each open request; 0 once it is answered."""
+    """The member and the sequence of each open request. The sequence is 0 once it is answered."""
     confirmed: dict[FeedId, int] = {}
     wait_s: float = ASK_S_MIN
 
@@ -62,7 +62,7 @@ class MemberReceipts(CallPart):
     def ingested(self, session: Session | None, event: Ingested, now: float) -> None:
         """Report the answers that equal the log, and ask about members' new messages."""
         hosting = self._state.hosting
-        if hosting.members and any(each.feed in hosting.members for each in event.progress):
+        if hosting.members and any(progress.feed in hosting.members for progress in event.progress):
             self.expect(now)
         if session is None or (requests := self._requests.get(session.connection)) is None:
             return
@@ -75,14 +75,18 @@ class MemberReceipts(CallPart):
         state = self._state
         requests = self._requests[connection]
         session = state.sessions[connection]
-        asked = dict(requests.calls.values())
+        open_requests = dict(requests.calls.values())
         requests.wait_s = min(requests.wait_s * 1.5, ASK_S_MAX)
         for member in state.hosting.known_to(session.peer):
             newest = state.log.audited(member)
             if member not in state.hosting.running or requests.confirmed.get(member, 0) >= newest:
                 continue
             state.timers.set(_TIMER, now + requests.wait_s, connection)
-            if member not in asked and session.ebt and session.ebt.claims.get(member, -1) >= 0:
+            if (
+                member not in open_requests
+                and session.ebt
+                and session.ebt.claims.get(member, -1) >= 0
+            ):
                 args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (member.encode(), newest)
                 session.is_asked_for_receipt = True
                 call = session.open_call(state.out, HISTORY, args, CallKind.SOURCE, self._listener)

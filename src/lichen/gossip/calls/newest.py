@@ -21,7 +21,10 @@ ASK_S_MIN = 0.3
 ASK_S_MAX = 30.0
 """The longest interval between requests to a peer that lacks the newest message."""
 EBT_WAIT_S = 1.0
-"""Until the interval has grown to this, a peer that notes more is left to send it by EBT."""
+"""A peer that notes more than is here is not asked until the request interval reaches this.
+
+Until then it is left to send the messages by EBT.
+"""
 _MORE = 2**31
 """The claim of a peer that is sending newer messages, until its stream ends."""
 

@@ -45,18 +45,18 @@ class Exchange(msgspec.Struct, frozen=True):
     confirmed: int
     """The last own message that the peer has confirmed on this connection."""
     keeps_feeds: bool
-    """It has offered or asked for some feed. A room never does."""
+    """The peer has offered or asked for some feed. A room never does."""
     wants_own: bool
     is_asked: bool
     """A receipt request is outstanding."""
     has_begun: bool
-    """The way of replicating with it is settled, or it does not replicate."""
+    """The way of replicating with the peer is settled, or the peer does not replicate."""
     is_busy: bool
     """Messages or blobs are in transit or expected."""
     received: int
     sent: int
     is_other_branch: bool = False
-    """It has another branch of the own feed."""
+    """The peer has another branch of the own feed."""
 
 
 class _Receipt(msgspec.Struct):
@@ -68,13 +68,13 @@ class _Receipt(msgspec.Struct):
     asked: int = 0
     """The sequence last requested; reset when a message arrives."""
     claimed: int = 0
-    """How much of that the peer had claimed when it was asked."""
+    """The own sequence that the peer had claimed when it was asked, at most the one requested."""
     answered: int = 0
     """The sequence of the answer that the store is comparing."""
     compared: int = 0
     """Requests up to this sequence would add no information."""
     is_refuted: bool = False
-    """It has sent an own message that is not the one in the log."""
+    """The peer has sent an own message that is not the one in the log."""
     is_other_branch: bool = False
     wait_s: float = ASK_S_MIN
 
@@ -160,7 +160,7 @@ class Receipts(CallPart):
         state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        """Pass the answer to the store, which only compares it: its sequence is taken."""
+        """Pass the answer to the store, which only compares it, since the log has that sequence."""
         state = self._state
         receipt = self._receipts[session.connection]
         raw = state.parse(event.items[0]) if event.items and receipt.asked else None
@@ -206,7 +206,11 @@ class Receipts(CallPart):
         if isinstance(event, IngestFailed):
             receipt.answered = 0
             return
-        refused = {each.sequence: each.reason for each in event.rejected if each.author == own}
+        refused = {
+            rejected.sequence: rejected.reason
+            for rejected in event.rejected
+            if rejected.author == own
+        }
         verdict = refused.get(receipt.answered) if receipt.answered else None
         is_other_branch = (
             Reason.FORKED in refused.values()
@@ -237,7 +241,7 @@ class Receipts(CallPart):
 
     def exchanges(self) -> list[Exchange]:
         """Return the progress of replication with each connected peer."""
-        return [self._exchange(self._state.sessions[each]) for each in self._receipts]
+        return [self._exchange(self._state.sessions[connection]) for connection in self._receipts]
 
     def _exchange(self, session: Session) -> Exchange:
         receipt = self._receipts[session.connection]

@@ -80,9 +80,11 @@ class RelayedCalls(CallPart):
 
     def _handshake_count(self, room: Session) -> int:
         """Return how many tunnels that a room has opened carry no accepted peer."""
-        opened = sum(call < 0 and each is self._listener for call, each in room.calls.items())
-        callers = (each for each in self._state.sessions.values() if not each.is_client)
-        return opened - sum(room_of(each.address) == room.peer for each in callers)
+        opened = sum(
+            call < 0 and listener is self._listener for call, listener in room.calls.items()
+        )
+        callers = (session for session in self._state.sessions.values() if not session.is_client)
+        return opened - sum(room_of(caller.address) == room.peer for caller in callers)
 
     def _serve_sign_in(self, session: Session, event: CallReceived, now: float) -> None:
         if session.peer in self._state.rooms:

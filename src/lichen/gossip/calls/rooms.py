@@ -46,7 +46,7 @@ class _Change(msgspec.Struct, frozen=True):
     id: FeedId = FeedId("")
     ids: list[FeedId] | None = None
     is_used_up: bool = msgspec.field(default=False, name="usedUp")
-    """Only introducers say this."""
+    """The introducer opens no more tunnels today. Rooms do not send this field."""
 
 
 _decode_notice = msgspec.json.Decoder(_Change | list[FeedId] | None).decode
@@ -110,7 +110,7 @@ class Attendance(CallPart):
 
     def _replace(self, room: FeedId, peers: Iterable[FeedId], now: float) -> None:
         listed = dict.fromkeys(peers)
-        for peer in [each for each in self._rooms[room].attendants if each not in listed]:
+        for peer in [known for known in self._rooms[room].attendants if known not in listed]:
             self._remove(room, peer, now)
         for peer in listed:
             self._add(room, peer, now)

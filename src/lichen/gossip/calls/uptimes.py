@@ -109,8 +109,8 @@ def _encode_uptime(uptime: Uptime) -> bytes:
 
 def _parse_uptime(args: bytes) -> Uptime | None:
     try:
-        told = msgspec.convert(first_option(args), _Argument)
+        argument = msgspec.convert(first_option(args), _Argument)
     except msgspec.ValidationError:
         return None
-    absences = tuple((left / 1000, back / 1000) for left, back in told.absences)
-    return Uptime(told.until / 1000, absences)
+    absences = tuple((left / 1000, back / 1000) for left, back in argument.absences)
+    return Uptime(argument.until / 1000, absences)

@@ -33,17 +33,21 @@ class Witnesses(CallPart):
     def of(self, feed: FeedId, now_s: float) -> set[FeedId]:
         """Return the witnesses for a feed at a Unix time."""
         state = self._state
-        found = {each.peer for each in state.sessions.values() if self._is_witness(each, feed)}
+        witnesses = {
+            session.peer for session in state.sessions.values() if self._is_witness(session, feed)
+        }
         for peer, departure in self._departures.items():
             is_recent = 0 <= now_s - departure.unix_s <= WITNESS_S_MAX
             if is_recent and departure.received.get(feed) == state.log.received(feed):
-                found.add(peer)
-        return found
+                witnesses.add(peer)
+        return witnesses
 
     def disconnected(self, session: Session, now: float) -> None:
         """Remember for which feeds a peer was a witness."""
         state = self._state
-        feeds = (e for e in (state.own, *state.hosting.members) if self._is_witness(session, e))
+        feeds = (
+            feed for feed in (state.own, *state.hosting.members) if self._is_witness(session, feed)
+        )
         received = {feed: state.log.received(feed) for feed in feeds}
         self._departures.pop(session.peer, None)
         if received:

@@ -39,7 +39,7 @@ class RoomStatus(msgspec.Struct, frozen=True):
     metadata: Metadata
     attendants: tuple[FeedId, ...]
     refused: tuple[FeedId, ...]
-    """Strangers who tried to connect through it, the latest last."""
+    """Strangers who tried to connect through the room, the latest last."""
 
 
 class Room(msgspec.Struct, eq=False):
@@ -54,14 +54,17 @@ class Room(msgspec.Struct, eq=False):
     """The attendants that the schedule dials."""
     refused: dict[FeedId, None] = {}
     call: int = 0
-    """The open call for its metadata or attendants; 0 for none."""
+    """The open call for the room's metadata or attendants; 0 for none."""
     unlisted_at: float = -inf
-    """When it was last asked for a tunnel to a peer that it does not list."""
+    """When the room was last asked for a tunnel to a peer that it does not list."""
     hangs_up: bool = False
-    """The connection has ended right after such a request, as it always does with erlbutt."""
+    """The connection has ended right after a request for an unlisted peer, as with erlbutt."""
 
     def is_absent(self, peer: FeedId) -> bool:
-        """Return whether not to ask for a peer. Other rooms are asked, since a list may be late."""
+        """Return whether the room does not list a peer, and would hang up if asked for a tunnel.
+
+        A room that does not hang up is asked anyway, since its list may be late.
+        """
         has_list = self.metadata.membership and self.call != 0
         return self.hangs_up and has_list and peer not in self.attendants
 

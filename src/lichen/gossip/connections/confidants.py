@@ -26,7 +26,10 @@ class Confidants:
         self.includes_all = False
         """The user has chosen to treat every peer as a confidant."""
         self.serving_hosts: frozenset[FeedId] = frozenset()
-        """As in ``FellowsChanged``. A host who has left the group still carries its feeds."""
+        """The computers that run the keys of members of private circles.
+
+        A host who has left the group still carries its feeds.
+        """
 
     def judge(self, peer: FeedId) -> Changes:
         """Classify a connected peer; return the feeds newly withheld from it or released."""

@@ -54,9 +54,9 @@ class Coverage:
 
     def _set_of(self, feeds: Iterable[FeedId]) -> int:
         bits = self._bits
-        found = [bits.setdefault(feed, len(bits)) for feed in feeds]
+        positions = [bits.setdefault(feed, len(bits)) for feed in feeds]
         data = bytearray(len(bits) // 8 + 1)
-        for bit in found:
+        for bit in positions:
             data[bit >> 3] |= 1 << (bit & 7)
         return int.from_bytes(data, "little")
 

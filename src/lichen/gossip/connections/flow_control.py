@@ -52,7 +52,7 @@ class FlowControl:
     """The size of each pending batch, in the order of completion."""
     pending_factor: int = 1
     is_paused: bool = False
-    """We do not read what the peer sends, for either of the next two reasons."""
+    """We do not read what the peer sends, because of ``_awaits_store`` or ``_is_held``."""
     _awaits_store: bool = False
     """We have paused reading, because too many messages are pending."""
     _is_held: bool = False

@@ -26,10 +26,10 @@ class Guard:
         guard = self._state.own_feed
         opens_at = guard.opens_at
         if opens_at is not None and opens_at <= now:
-            words = f"{len(guard.holders)} peers have the newest own message"
+            reason = f"{len(guard.holders)} peers have the newest own message"
             if guard.unmet:
-                words += f"; {len(guard.unmet)} that said to have more of it did not come back"
-            self._lift(words)
+                reason += f"; {len(guard.unmet)} that said to have more of it did not come back"
+            self._lift(reason)
 
     def on_lifted(self, _event: GuardLifted, _now: float) -> None:
         """Lift the guard at the user's request, and unfreeze the own feed after a fork."""
@@ -39,10 +39,10 @@ class Guard:
         else:
             self._offer()
 
-    def _lift(self, words: str) -> None:
+    def _lift(self, reason: str) -> None:
         state = self._state
         state.own_feed.lift()
-        state.out.append(Notify("guard-lifted", detail=words))
+        state.out.append(Notify("guard-lifted", detail=reason))
         state.sync_guard()
         self._offer()
 

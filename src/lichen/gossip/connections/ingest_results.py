@@ -110,9 +110,9 @@ class IngestResults:
         """Act at once on follows of and by the owner, which need not change any hops."""
         own = self._state.own
         for peer in dict.fromkeys(
-            each.target if each.source == own else each.source
-            for each in event.contacts
-            if own in (each.source, each.target)
+            contact.target if contact.source == own else contact.source
+            for contact in event.contacts
+            if own in (contact.source, contact.target)
         ):
             self._addresses.review(peer, self._lifecycle.session_with(peer), now)
 
@@ -163,8 +163,8 @@ class IngestResults:
         # If the feed is still forked, the store reports that again with the next message.
         state.ebt.sources.frozen.pop(feed, None)
         state.ebt.sources.ask_again(feed, now)
-        for each in state.sessions.values():
-            self._history.ask_again(each, (feed,), now, now)
+        for other_session in state.sessions.values():
+            self._history.ask_again(other_session, (feed,), now, now)
         if session is not None and session.faults >= FAULTS_MAX:
             self._lifecycle.close(session, "invalid-messages", now)
 
@@ -182,15 +182,15 @@ class IngestResults:
         state = self._state
         gaps: dict[FeedId, None] = {}
         invalid: dict[FeedId, bool] = {}
-        for each in rejected:
-            if each.author is None:
+        for rejection in rejected:
+            if rejection.author is None:
                 session.malformed_count += 1
-            elif each.reason is Reason.FORKED:
-                state.ebt.freeze(each.author)
-            elif each.reason is Reason.SEQUENCE_GAP:
-                gaps[each.author] = None
-            elif each.reason not in _BLAMELESS:
-                invalid[each.author] = each.reason is Reason.PREVIOUS
+            elif rejection.reason is Reason.FORKED:
+                state.ebt.freeze(rejection.author)
+            elif rejection.reason is Reason.SEQUENCE_GAP:
+                gaps[rejection.author] = None
+            elif rejection.reason not in _BLAMELESS:
+                invalid[rejection.author] = rejection.reason is Reason.PREVIOUS
         for feed, is_other_branch in invalid.items():
             if not is_other_branch:  # an honest peer may hold the other branch of a forked feed
                 session.faults += 1

@@ -96,7 +96,7 @@ class Lifecycle:
         for address in addresses:
             if address.peer != self._state.own and address.autoconnect:
                 self._schedule.add(address, now)
-        for peer in dict.fromkeys(each.peer for each in addresses if each.source == FROM_FRIEND):
+        for peer in dict.fromkeys(saved.peer for saved in addresses if saved.source == FROM_FRIEND):
             self._calls.addresses.review(peer, None, now)  # a follow may have ended meanwhile
         self.dial(now)
 
@@ -114,7 +114,7 @@ class Lifecycle:
         return self._giving_way_to(peer) is not None
 
     def _outside(self) -> list[Session]:
-        return [each for each in self._state.sessions.values() if not each.is_in_process]
+        return [session for session in self._state.sessions.values() if not session.is_in_process]
 
     def _is_full(self) -> bool:
         most = self.connections_max
@@ -128,11 +128,11 @@ class Lifecycle:
         sessions = self._outside()
         is_friend = self._neighbours.is_friend
         for standing in range(self._standing(peer)):
-            lower = [each for each in sessions if self._standing(each.peer) == standing]
+            lower = [session for session in sessions if self._standing(session.peer) == standing]
             if lower:
-                return min(lower, key=lambda each: each.is_client)
-        if is_friend(peer) and not any(is_friend(each.peer) for each in sessions):
-            return next((each for each in sessions if not each.is_client), None)
+                return min(lower, key=lambda session: session.is_client)
+        if is_friend(peer) and not any(is_friend(session.peer) for session in sessions):
+            return next((session for session in sessions if not session.is_client), None)
         return None
 
     def _standing(self, peer: FeedId) -> int:
@@ -270,15 +270,17 @@ class Lifecycle:
         if address.peer == self._state.own:
             return
         self._dismissed.pop(address.peer, None)
-        places = self.nearby.staging.addresses(address.peer)
-        if address.address in places:
+        announced_addresses = self.nearby.staging.addresses(address.peer)
+        if address.address in announced_addresses:
             address = Address(address.address, address.peer, address.autoconnect, FROM_LAN)
         entry = self._schedule.ask(address, now)
         if entry is not None and entry.source in (FROM_IMPORT, FROM_FRIEND, FROM_SITE):
             entry.source = address.source
         self._save(entry, failures=0)
-        for place in places:  # some announced addresses may be unreachable from here
-            self._schedule.appeared(Address(place, address.peer, False, FROM_LAN), now)
+        for (
+            announced
+        ) in announced_addresses:  # some announced addresses may be unreachable from here
+            self._schedule.appeared(Address(announced, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
         if session is not None and not session.is_in_process:
             session.is_pinned = True
@@ -347,13 +349,13 @@ class Lifecycle:
                 neighbours.review_soon(now)
         for peer in self._introduced():
             direct = self._schedule.take_direct(peer, now)
-            self._state.out += [Dial(each.address, peer) for each in direct]
+            self._state.out += [Dial(entry.address, peer) for entry in direct]
         self._await_next_dial(now)
 
     def _introduced(self) -> list[FeedId]:
         state = self._state
         sessions = state.sessions.values() if state.introducers else ()
-        return [each.peer for each in sessions if state.is_introduced(each.address)]
+        return [session.peer for session in sessions if state.is_introduced(session.address)]
 
     def _await_next_dial(self, now: float) -> None:
         introduced = self._introduced()

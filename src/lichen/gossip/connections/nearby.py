@@ -28,7 +28,7 @@ from lichen.gossip.state import CoreState
 CARRIER_S = 5.0
 """Average time between new addresses of carriers: one of them can sign any number of addresses."""
 CARRIERS_BURST_MAX = 32
-"""How many are taken at once: four for each slot, to choose from on entering a full hall."""
+"""New addresses of carriers that are taken at once: four for each slot, for a full hall."""
 
 
 class Nearby:
@@ -157,4 +157,6 @@ class Nearby:
 
     def staged(self) -> tuple[StagedPeer, ...]:
         """Return the peers that are nearby and not connected."""
-        return tuple(each for each in self.staging.peers() if each.peer not in self._connected)
+        return tuple(
+            staged for staged in self.staging.peers() if staged.peer not in self._connected
+        )

@@ -34,9 +34,10 @@ NOT_NEEDED = "not-needed"
 """The close reason of a link whose slot went to a better peer."""
 
 EXPLORE_S = 1800.0
-"""Between free slots that go to another peer although one that brings news is due and no better.
+"""The least time between free slots that go to a peer without news rather than one with news.
 
-Otherwise eight peers that bring news would hide a ninth for as long as their links keep breaking.
+The peer without news must be at least as good otherwise. Without such turns, eight peers that bring
+news would hide a ninth for as long as their links keep breaking.
 """
 
 NOTED_FEEDS_MAX = 10_000
@@ -49,7 +50,7 @@ class Worth(NamedTuple):
     """What a peer adds to the other neighbours; the greater, the better."""
 
     is_first: bool
-    """Its address is saved, or it is a friend whose feed no other neighbour carries."""
+    """The peer's address is saved, or it is a friend whose feed no other neighbour carries."""
     missing: int
     """The feeds that no other neighbour carries. Their messages would not arrive at all."""
     scarce: int
@@ -102,7 +103,9 @@ class Neighbours:
     def on_offered(self, event: AddressesOffered, now: float) -> None:
         """Add candidate addresses."""
         self.offers.add(event.addresses, now)
-        if self.offers.unlisted and not any(self.is_friend(each.peer) for each in event.addresses):
+        if self.offers.unlisted and not any(
+            self.is_friend(offer.peer) for offer in event.addresses
+        ):
             self.review_soon(now)  # one sort for many batches
         else:
             self.offers.sort(self.coverage.is_met)
@@ -176,7 +179,7 @@ class Neighbours:
 
     def links(self) -> list[Session]:
         """Return the neighbours."""
-        return [each for each in self._state.sessions.values() if self.counts(each)]
+        return [session for session in self._state.sessions.values() if self.counts(session)]
 
     def _is_loose(self, link: Session) -> bool:
         return self.takes_place(link) and not link.is_pinned and not self.is_required(link.peer)
@@ -184,17 +187,19 @@ class Neighbours:
     def _free(self, links: list[Session]) -> int:
         """Return how many more links may be dialled; negative if there are too many."""
         free = self.dialled_max - sum(map(self.takes_place, links))
-        loose = [self.is_friend(each.peer) for each in links if self._is_loose(each)]
-        fixed_friends = sum(self.is_friend(each.peer) for each in links) - sum(loose)
-        kept = min(sum(loose), self._friends_min - fixed_friends)  # one more slot is for turns
-        return max(free, max(limits.CHOSEN_LINKS_MIN, kept + 1) - len(loose))
+        loose = [self.is_friend(link.peer) for link in links if self._is_loose(link)]
+        fixed_friends = sum(self.is_friend(link.peer) for link in links) - sum(loose)
+        kept_count = min(
+            sum(loose), self._friends_min - fixed_friends
+        )  # one more slot is for turns
+        return max(free, max(limits.CHOSEN_LINKS_MIN, kept_count + 1) - len(loose))
 
     def needs(self) -> Callable[[FeedId], bool]:
         """Return a predicate for the peers that are sure to be dialled once they are due."""
         links = self.links()
         if self._free(links) > 0:
             return lambda _: True
-        friends = sum(self.is_friend(each.peer) for each in links)
+        friends = sum(self.is_friend(link.peer) for link in links)
         return self._is_close if friends < self._friends_min else self.is_required
 
     def cover(self, links: list[Session]) -> Cover:
@@ -237,17 +242,17 @@ class Neighbours:
 
     def _fill(self, candidates: list[Entry], now: float) -> Iterator[Entry]:
         schedule = self.schedule
-        links = [each for each in self.links() if not each.is_silent]
+        links = [link for link in self.links() if not link.is_silent]
         awaited = [peer for peer in schedule.awaited(now) if peer not in self._state.rooms]
         self._held = {peer: at for peer, at in self._held.items() if at > now}
         held = 0 if schedule.is_searching(now) else len(self._held)
         free = self._free(links) - len(awaited) - held
         if held:
             self._state.timers.set("compare", min(self._held.values()))
-        friends = sum(map(self.is_friend, (*(each.peer for each in links), *awaited)))
+        friends = sum(map(self.is_friend, (*(link.peer for link in links), *awaited)))
         friends_min = self._friends_min
         if free > 0 or friends < friends_min:
-            followed = [each for each in candidates if self.is_friend(each.peer)]
+            followed = [entry for entry in candidates if self.is_friend(entry.peer)]
             cover = self.cover(links)
             for peer in awaited:
                 cover = cover.plus(self.coverage.of(peer))
@@ -267,16 +272,18 @@ class Neighbours:
             yield from self._improve(candidates, links, now)
 
     def _best(self, pool: list[Entry], cover: Cover) -> Entry:
-        fewest = min(each.unanswered for each in pool)  # the first part of a rank, and the cheapest
-        likely = (each for each in pool if each.unanswered == fewest)
-        return max(likely, key=lambda each: self.rank(each, cover))
+        fewest = min(
+            entry.unanswered for entry in pool
+        )  # the first part of a rank, and the cheapest
+        likely = (entry for entry in pool if entry.unanswered == fewest)
+        return max(likely, key=lambda entry: self.rank(entry, cover))
 
     def _best_or_other(self, pool: list[Entry], cover: Cover, now: float) -> Entry:
         """Return the best candidate or, now and then, an equal one that has brought no news."""
         best = self._best(pool, cover)
         if not best.chances or now < self._explored_at + EXPLORE_S:
             return best
-        other = self._best([each for each in pool if not each.chances] or [best], cover)
+        other = self._best([entry for entry in pool if not entry.chances] or [best], cover)
         if other is best or self.rank(other, cover)[:2] < self.rank(best, cover)[:2]:
             return best
         self._explored_at = now
@@ -294,12 +301,12 @@ class Neighbours:
             timers.set("compare", self._compared_at + limits.COMPARE_S_MIN)
             return
         self._compared_at = now
-        ends = (self._new_at, self._turn_at, *(each.trial_ends_at for each in links))
+        ends = (self._new_at, self._turn_at, *(link.trial_ends_at for link in links))
         if later := [at for at in ends if at > now]:
             timers.set("compare", min(later))
         cover = self.cover(links)
         weakest = self._weakest(links, cover, now)
-        if weakest is None or any(_has_turn(each, now) for each in links):
+        if weakest is None or any(_has_turn(link, now) for link in links):
             return
         if _is_delivering(weakest, now):
             timers.set("compare", now + limits.STALL_S)
@@ -309,11 +316,11 @@ class Neighbours:
         least = self.worth(weakest, others)
         others = others._replace(once=cover.once)  # the current links already carry these friends
         pool = self.schedule.with_free_dial(due, now)
-        known = [each for each in pool if not carried or not self._is_unknown(each.peer)]
-        worths = {each: self.worth(each, others) for each in known}
-        better = [each for each in known if self._beats(worths[each], least)]
+        known = [entry for entry in pool if not carried or not self._is_unknown(entry.peer)]
+        worths = {entry: self.worth(entry, others) for entry in known}
+        better = [entry for entry in known if self._beats(worths[entry], least)]
         better = better or self._new_carriers(pool, others, least, now)
-        waiting = [each for each in known if self._is_turn(each, worths[each], now)]
+        waiting = [entry for entry in known if self._is_turn(entry, worths[entry], now)]
         if waiting and (least.is_first or not better):
             best = min(waiting, key=_due_since)
             best.trial = "turn"
@@ -321,7 +328,7 @@ class Neighbours:
         elif better:
             yield self._best(better, others)
         elif pool and now >= self._new_at:
-            unmet = [each for each in pool if not self.coverage.is_met(each.peer)]
+            unmet = [entry for entry in pool if not self.coverage.is_met(entry.peer)]
             best = self._best(unmet, others) if unmet else min(pool, key=_due_since)
             best.trial = "new"
             yield best
@@ -334,7 +341,7 @@ class Neighbours:
         needed = least.missing + self._gain_min
         if least.is_first or uncovered <= needed or now < self._noted_at + self._notes_cost_s:
             return []
-        return [each for each in pool if self.worth(each, others).missing > needed]
+        return [entry for entry in pool if self.worth(entry, others).missing > needed]
 
     @property
     def _gain_min(self) -> float:
@@ -364,21 +371,21 @@ class Neighbours:
 
     def _weakest(self, links: list[Session], cover: Cover, now: float) -> Session | None:
         """Return the least valuable of the links that may be dropped."""
-        friends = [each for each in links if self.is_friend(each.peer) and not each.is_silent]
+        friends = [link for link in links if self.is_friend(link.peer) and not link.is_silent]
 
         def rank(link: Session) -> tuple[bool, bool, Worth, int, int]:
             worth = self.worth(link, cover.minus(self.coverage.of_link(link)))
             is_on_trial = link.trial is not None and now < link.trial_ends_at
             return not link.is_silent, is_on_trial, worth, link.brought, -link.connection
 
-        kept = friends if len(friends) <= self._friends_min else []
-        loose = [each for each in links if self._is_loose(each) and each not in kept]
+        protected = friends if len(friends) <= self._friends_min else []
+        loose = [link for link in links if self._is_loose(link) and link not in protected]
         return min(loose, key=rank, default=None)
 
     def surplus(self, now: float, *arriving: Session) -> Session | None:
         """Return a link to close if there are too many, counting the ``arriving`` ones."""
         sessions = [*self._state.sessions.values(), *arriving]
-        if sum(each.is_client for each in sessions) <= self.dialled_max:
+        if sum(session.is_client for session in sessions) <= self.dialled_max:
             return None
         links = list(filter(self.counts, sessions))
         if self._free(links) >= 0:
@@ -393,7 +400,7 @@ class Neighbours:
         if self._is_unknown(session.peer):
             self._noted_at = max(self._noted_at, now - limits.NEW_NEIGHBOUR_S) + self._notes_cost_s
         entries = self.schedule.of(session.peer)
-        session.is_pinned = not entries or any(each.is_pinned for each in entries)
+        session.is_pinned = not entries or any(entry.is_pinned for entry in entries)
         for entry in entries:
             trial, entry.trial = entry.trial, None
             if trial == "turn":
@@ -421,7 +428,7 @@ class Neighbours:
             self.coverage.remember(peer, session.carried)
         links = self.links()
         was_steady = lasted_s >= limits.STEADY_S and reason not in _OUR_CHOICE
-        was_last = self.is_friend(peer) and not any(self.is_friend(each.peer) for each in links)
+        was_last = self.is_friend(peer) and not any(self.is_friend(link.peer) for link in links)
         is_missed = was_steady and (was_last or self.is_required(peer))
         is_late = reason == NOT_NEEDED and not lasted_s
         lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed, is_late)
@@ -450,7 +457,7 @@ class Neighbours:
                 ):
                     entry.end_wait(now)
         since = now - limits.MASS_FAILURE_S
-        self._losses = {each: at for each, at in self._losses.items() if at > since} | {peer: now}
+        self._losses = {other: at for other, at in self._losses.items() if at > since} | {peer: now}
         is_mass = len(self._losses) >= max(2, len(links))
         if is_mass and now >= self._searched_at + limits.FRIEND_WAIT_S_MAX:
             self._searched_at = now

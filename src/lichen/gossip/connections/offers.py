@@ -24,7 +24,7 @@ class Offers:
         self._schedule = schedule
         self._by_peer: dict[FeedId, dict[str, Entry]] = {}
         self.unlisted = 0
-        """How many are not on a shortlist."""
+        """How many offered addresses are not on a shortlist."""
 
     def add(self, addresses: Iterable[Address], now: float) -> None:
         """Add addresses, effective after ``sort``. A known address keeps its backoff."""
@@ -37,11 +37,11 @@ class Offers:
                 entry.autoconnect = False
                 entry.is_offered = True
             if len(entries) > OFFERS_PER_PEER_MAX:
-                self._drop(min(entries.values(), key=lambda each: each.has_answered))
+                self._drop(min(entries.values(), key=lambda offer: offer.has_answered))
 
     def forget(self, address: str) -> None:
         """Remove an address if it is known."""
-        for entry in [each[address] for each in self._by_peer.values() if address in each]:
+        for entry in [entries[address] for entries in self._by_peer.values() if address in entries]:
             self._drop(entry)
 
     def _drop(self, entry: Entry) -> None:
@@ -60,16 +60,16 @@ class Offers:
             hops = replication.hops.get(peer, inf)
             return hops < 0, hops != 1, tries, not is_met(peer), hops, entry.tiebreak
 
-        found = [entry for entries in self._by_peer.values() for entry in entries.values()]
-        found.sort(key=rank)
-        for entry in found[ADDRESSES_MAX:]:
+        ranked = [entry for entries in self._by_peer.values() for entry in entries.values()]
+        ranked.sort(key=rank)
+        for entry in ranked[ADDRESSES_MAX:]:
             self._drop(entry)
-        places = {True: OFFERS_LISTED_MAX, False: OFFERS_LISTED_MAX}
+        slots_left = {True: OFFERS_LISTED_MAX, False: OFFERS_LISTED_MAX}
         self.unlisted = 0
-        for entry in found[:ADDRESSES_MAX]:
+        for entry in ranked[:ADDRESSES_MAX]:
             is_friend = replication.is_followed(entry.peer)
-            places[is_friend] -= 1
-            if places[is_friend] >= 0 or entry.is_dialling:
+            slots_left[is_friend] -= 1
+            if slots_left[is_friend] >= 0 or entry.is_dialling:
                 self._schedule.insert(entry)
             else:
                 self._schedule.remove(entry)

@@ -88,20 +88,20 @@ class Probes:
             self._probe(session, now, 0.0, silent_s)
 
     def _probe_unanswered(self, now: float) -> None:
-        links = [each for each in self._neighbours.links() if _is_unanswered(each, now)]
+        links = [link for link in self._neighbours.links() if _is_unanswered(link, now)]
         self._probe_one(links, now)
         if len(links) > 1:
             self._state.timers.set("unanswered", now + limits.REPLY_S)
 
     def _probe_quietest(self, now: float) -> None:
         dialled = list(filter(self._neighbours.takes_place, self._state.sessions.values()))
-        self._probe_one((each for each in dialled if now - each.received_at > limits.REPLY_S), now)
+        self._probe_one((link for link in dialled if now - link.received_at > limits.REPLY_S), now)
         if dialled:
             self._state.timers.set("quiet", now + limits.PROBE_S)
 
     def _probe_one(self, links: Iterable[Session], now: float) -> None:
-        idle = (each for each in links if not each.test_call)
-        if (quietest := min(idle, key=lambda each: each.received_at, default=None)) is not None:
+        idle = (link for link in links if not link.test_call)
+        if (quietest := min(idle, key=lambda link: link.received_at, default=None)) is not None:
             self._probe(quietest, now, self._patience_s(quietest, now))
 
     def _probe_all(self, now: float) -> None:
@@ -119,7 +119,7 @@ class Probes:
         state = self._state
         has_tunnels = session.peer in state.rooms or session.peer in state.introducers
         ahead = state.sessions.values() if has_tunnels else (session,)
-        busy_s = max(0.0, *(each.busy_until - now for each in ahead))
+        busy_s = max(0.0, *(link.busy_until - now for link in ahead))
         return limits.PATIENCE_S + session.grace_s + busy_s
 
     def _probe(
@@ -168,12 +168,12 @@ class Probes:
         """Dial a lost peer and put it last, or forget it; return whether it was dialled."""
         lost = self._lost.pop(peer)
         entries = self._neighbours.schedule.of(peer)
-        found = [each for each in entries if each.address == lost.address]
-        if not found or not self._may_dial(peer):
+        matching = [entry for entry in entries if entry.address == lost.address]
+        if not matching or not self._may_dial(peer):
             return False
         self._lost[peer] = lost
-        found[0].trial = "turn"
-        found[0].begin(now)
+        matching[0].trial = "turn"
+        matching[0].begin(now)
         self._state.out.append(Dial(lost.address, peer))
         return True
 

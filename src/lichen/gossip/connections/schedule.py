@@ -84,7 +84,7 @@ class Entry(msgspec.Struct, eq=False):
     """Consecutive failed dials; they determine the order, even after a backoff reset."""
     has_answered: bool = False
     was_turned_away: bool = False
-    """It last answered too late for a slot, and so could not show what it has."""
+    """The peer last answered too late for a slot, and so could not show what it has."""
     brought: int = 0
     """New messages received on the last connection with the peer."""
     chances: int = 0
@@ -92,10 +92,10 @@ class Entry(msgspec.Struct, eq=False):
     last_error: str | None = None
     trial: Trial = None
     is_owed: bool = False
-    """It gets the next turn: it has just come nearby, or its link broke after bringing news."""
+    """The peer gets the next turn: it has just come nearby, or its link broke after news."""
     is_offered: bool = False
     is_pinned: bool = False
-    """The user asked for it in this run."""
+    """The user asked for this address in this run."""
     is_asked: bool = False
     """The user is waiting for this peer."""
     is_dialling: bool = False
@@ -109,7 +109,7 @@ class Entry(msgspec.Struct, eq=False):
         self.next_at = now + limits.DIAL_S_MAX
 
     def end_wait(self, now: float) -> None:
-        """Make it due, unless it is being dialled."""
+        """Make the address due, unless it is being dialled."""
         if not self.is_dialling:
             self.next_at = min(self.next_at, now)
 
@@ -142,7 +142,7 @@ class Lost(msgspec.Struct, frozen=True):
     is_missed: bool = False
     """The peer is redialled soon even if it brought nothing."""
     is_turned_away: bool = False
-    """It was closed on arrival, because the slot had gone to another peer."""
+    """The connection was closed on arrival, because the slot had gone to another peer."""
 
 
 class Schedule:
@@ -287,32 +287,34 @@ class Schedule:
     ) -> list[Entry]:
         """Return the addresses to dial now, and mark them as being dialled."""
         self._dials = dict.fromkeys(("asked", "known", "scout"), 0)
-        for entry in [each for each in self.entries() if each.is_dialling]:
+        for entry in [entry for entry in self.entries() if entry.is_dialling]:
             if entry.next_at <= now:
                 self.failed(entry.address, NO_ANSWER, now)
             else:
                 self._dials[self._lane(entry)] += 1
-        due = [each for each in self.entries() if each.next_at <= now and may_dial(each.peer)]
-        taken = [each for each in due if each.is_asked and self._take(each, now)]
+        due = [entry for entry in self.entries() if entry.next_at <= now and may_dial(entry.peer)]
+        taken = [entry for entry in due if entry.is_asked and self._take(entry, now)]
         awaited = self.awaited(now)
         best: dict[FeedId, Entry] = {}
         for entry in sorted(due, key=_urgency):
             if not entry.is_asked and entry.peer not in awaited:
                 best.setdefault(entry.peer, entry)
-        return taken + [each for each in choose(list(best.values()), now) if self._take(each, now)]
+        return taken + [
+            entry for entry in choose(list(best.values()), now) if self._take(entry, now)
+        ]
 
     def take_direct(self, peer: FeedId, now: float) -> list[Entry]:
         """Return a peer's due addresses that are no tunnels, and mark them as being dialled."""
-        due = [each for each in self.of(peer) if each.next_at <= now and not each.is_dialling]
-        taken = [each for each in due if "tunnel:" not in each.address]
+        due = [entry for entry in self.of(peer) if entry.next_at <= now and not entry.is_dialling]
+        taken = [entry for entry in due if "tunnel:" not in entry.address]
         for entry in taken:
             entry.begin(now)
         return taken
 
     def awaited(self, now: float) -> dict[FeedId, None]:
         """Return the peers that were dialled a moment ago, and may well answer."""
-        dials = (each for each in self.entries() if each.is_dialling)
-        return {each.peer: None for each in dials if now < each.overdue_at}
+        dials = (entry for entry in self.entries() if entry.is_dialling)
+        return {entry.peer: None for entry in dials if now < entry.overdue_at}
 
     def _lane(self, entry: Entry) -> str:
         if entry.is_asked:
@@ -328,8 +330,12 @@ class Schedule:
             "known": self._dials["known"] < dials_max,
             "scout": self._dials["scout"] < dials_max and now >= self._scout_at,
         }
-        idle = [each for each in entries if not each.is_dialling]
-        return idle if all(is_free.values()) else [x for x in idle if is_free[self._lane(x)]]
+        idle = [entry for entry in entries if not entry.is_dialling]
+        return (
+            idle
+            if all(is_free.values())
+            else [entry for entry in idle if is_free[self._lane(entry)]]
+        )
 
     def delays_others(self, address: str, now: float) -> bool:
         """Return whether other dials may be waiting for the one to an address."""
@@ -460,10 +466,10 @@ class Schedule:
 
     def next_at(self, may_dial: Callable[[FeedId], bool], now: float = -inf) -> float | None:
         """Return when the next wait ends after ``now``, None for never."""
-        dials = [each for each in self.entries() if each.is_dialling]
-        times = [each.next_at for each in dials]
-        if any(each.next_at <= now and may_dial(each.peer) for each in self.entries()):
-            times += self._scout_at, *(each.overdue_at for each in dials)
+        dials = [entry for entry in self.entries() if entry.is_dialling]
+        times = [entry.next_at for entry in dials]
+        if any(entry.next_at <= now and may_dial(entry.peer) for entry in self.entries()):
+            times += self._scout_at, *(entry.overdue_at for entry in dials)
         first = min((at for at in times if at > now), default=inf)
         for entry in self.entries():
             if now < entry.next_at < first and may_dial(entry.peer):

@@ -48,7 +48,7 @@ class PeerStatus(msgspec.Struct, frozen=True):
     peer: FeedId
     address: str
     is_client: bool
-    """We dialled."""
+    """We dialled the peer."""
     source: str
     """How we met: ``address`` (the user entered it), ``lan`` or ``called-us``."""
     since_s: float
@@ -89,7 +89,7 @@ class Session(FlowControl):
     tested_at: float
     """When the probe was sent, or when the send buffer last drained after that."""
     trial_ends_at: float
-    """The end of the time it has to show what it carries."""
+    """The end of the time that the peer has to show which feeds it carries."""
     _calls_at: float
     received_s: float = 0.0
     """The Unix time at which the peer last sent anything."""
@@ -130,7 +130,7 @@ class Session(FlowControl):
     patience_s: float = 0.0
     """The extra time that the probe has; 0 if there is a reason to doubt the connection."""
     silent_s: float = 0.0
-    """How long after that its answer is overdue."""
+    """How long after ``patience_s`` has run out the probe's answer is overdue."""
     grace_s: float = 0.0
     """More time for routine probes, from a failed one until one is answered promptly."""
     sent_at: float = -inf
@@ -139,7 +139,7 @@ class Session(FlowControl):
     is_silent: bool = False
     """The probe's answer is overdue: the connection stays open but is not relied on."""
     is_pinned: bool = False
-    """The user asked for it, so it is not replaced by a better one."""
+    """The user asked for this connection, so it is not replaced by a better one."""
     trial: Trial = None
     carried: int | None = None
     claim_counts: tuple[int, int] = (0, 0)
@@ -164,12 +164,12 @@ class Session(FlowControl):
 
     @property
     def is_in_process(self) -> bool:
-        """Whether it connects a hosted member and the host."""
+        """Whether this is the connection between a hosted member and the host."""
         return self.address == IN_PROCESS
 
     @property
     def is_to_member(self) -> bool:
-        """Whether it is the host's end of such a connection."""
+        """Whether this is the host's end of the connection with a hosted member."""
         return self.is_in_process and not self.is_client
 
     @property
@@ -184,7 +184,10 @@ class Session(FlowControl):
         return has_noted or self.caller is not None or self.refuses_history
 
     def noted(self, feed: FeedId) -> int | None:
-        """Return the peer's claim on a feed in this session, or -1 if it declines the feed."""
+        """Return the peer's claim on a feed in this EBT session, or -1 if it declines the feed.
+
+        None means that there is no EBT session, or that the peer has not noted the feed in it.
+        """
         if self.ebt is None:
             return None
         claim = self.ebt.claims.get(feed)

@@ -139,10 +139,10 @@ def _worth(sighting: StagedPeer) -> tuple[bool, float]:
 def local_addresses(text: str, peer: FeedId) -> tuple[str, ...]:
     """Return the acceptable addresses of an announcement, which is repeated every few seconds."""
     try:
-        found = [local_address(encode_address(part), peer) for part in parse_addresses(text)]
+        addresses = [local_address(encode_address(part), peer) for part in parse_addresses(text)]
     except AddressError:
         return ()
-    return tuple(filter(None, found))
+    return tuple(filter(None, addresses))
 
 
 def local_address(text: str, peer: FeedId) -> str | None:

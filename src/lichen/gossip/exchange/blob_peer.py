@@ -27,9 +27,9 @@ class BlobPeer(msgspec.Struct, eq=False):
     connection: ConnectionId
     peer: FeedId
     is_confidant: bool = False
-    """Whether it was a confidant when its wants were last reviewed."""
+    """Whether the peer was a confidant when its wants were last reviewed."""
     is_helped: bool = False
-    """We fetch blobs on its behalf."""
+    """We fetch blobs on the peer's behalf."""
     has_heard: bool = False
     """The peer has sent its wants and haves."""
     may_not_answer: bool = False
@@ -37,12 +37,12 @@ class BlobPeer(msgspec.Struct, eq=False):
     renewals_left: int = WANT_RENEWALS_MAX
     """How often we may still call createWants again (``calls/blobs.py``)."""
     their_call: int = 0
-    """The peer's createWants call, on which we send ours; 0 for none yet."""
+    """The peer's createWants call, on which we send our wants and haves; 0 for none."""
     want_calls: int = 0
     news: dict[BlobId, int] = {}
     """Wants and sizes to send, merged while the buffer is full."""
     must_send: bool = False
-    """The first object goes out even if it is empty."""
+    """The first object of wants on a createWants call is sent even if it is empty."""
     wants: dict[BlobId, int] = {}
     """The peer's wants that we could not serve, with their hops; answered once we can."""
     asked: dict[BlobId, None] = {}
@@ -61,7 +61,7 @@ class BlobPeer(msgspec.Struct, eq=False):
     failed: dict[BlobId, None] = {}
     """Blobs that the peer announced and did not deliver."""
     lies: int = 0
-    """The number of blobs for which it sent wrong bytes."""
+    """The number of blobs for which the peer sent wrong bytes."""
 
     @property
     def may_renew(self) -> bool:
@@ -76,7 +76,7 @@ class BlobPeer(msgspec.Struct, eq=False):
             del self.haves[next(iter(self.haves))]
 
     def take_run(self) -> ReadBlob | None:
-        """Return the next range to read and send, or None."""
+        """Return the next range to read and send; None if one is in flight or no blob is served."""
         if self.in_flight is not None:
             return None
         for served in self.served.values():

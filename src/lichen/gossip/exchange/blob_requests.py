@@ -39,8 +39,8 @@ class BlobRequest(msgspec.Struct, frozen=True):
         is_bigger = self.bytes_max is not None and self.bytes_max < size
         if not is_other and not is_bigger:
             return None
-        asked = "undefined" if self.size is None else encode_compact(self.size)
-        return f"incorrect file length, requested:{asked} file was:{size} for file:{self.blob}"
+        requested = "undefined" if self.size is None else encode_compact(self.size)
+        return f"incorrect file length, requested:{requested} file was:{size} for file:{self.blob}"
 
 
 def parse_wants(item: bytes) -> dict[BlobId, int] | None:
@@ -70,14 +70,14 @@ def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
     if isinstance(values, dict):
         values = values.get("id")
     is_list = isinstance(values, list)
-    asked = values if isinstance(values, list) else [values]
-    if len(asked) > BLOBS_PER_HAS_MAX:
+    candidates = values if isinstance(values, list) else [values]
+    if len(candidates) > BLOBS_PER_HAS_MAX:
         return "too many ids"
     ids: list[BlobId] = []
-    for each in asked:
-        if not is_blob_id(each):
-            return f"invalid id:{str(each)[:80] if is_list else 'null'}"
-        ids.append(each)
+    for candidate in candidates:
+        if not is_blob_id(candidate):
+            return f"invalid id:{str(candidate)[:80] if is_list else 'null'}"
+        ids.append(candidate)
     return ids, is_list
 
 
@@ -89,8 +89,8 @@ def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
         options = {"id": options}
     if not isinstance(options, dict):
         options = {}
-    given = (options.get(key) for key in ("id", "hash", "key"))
-    blob = next((each for each in given if each), None)
+    candidates = (options.get(key) for key in ("id", "hash", "key"))
+    blob = next((candidate for candidate in candidates if candidate), None)
     if not is_blob_id(blob):
         return f"multiblob.{name}: {{id}} is mandatory"
     start = 0

@@ -136,9 +136,11 @@ class BlobExchange:
         """Return when bytes last moved of a blob, or of those ahead of it at a peer that has it."""
         blobs = [blob]
         for connection in self.wants[blob].claims if blob in self.wants else ():
-            asked = (each.blob for each in self.peers[connection].supplier.downloads.values())
-            blobs += takewhile(lambda other: other != blob, asked)
-        return max(self._moved_at.get(each, -inf) for each in blobs)
+            requested = (
+                download.blob for download in self.peers[connection].supplier.downloads.values()
+            )
+            blobs += takewhile(lambda other: other != blob, requested)
+        return max(self._moved_at.get(other, -inf) for other in blobs)
 
     def _may_seek_at(self, peer: BlobPeer, blob: BlobId) -> bool:
         """Return whether a peer may learn of a want or push. The wants of holders are public."""
@@ -157,7 +159,7 @@ class BlobExchange:
         return is_own and self.disclosure.may_mention(blob, peer.peer)
 
     def _is_sought(self, blob: BlobId) -> bool:
-        return any(blob in each.blobs for each in self._sought.values())
+        return any(blob in quota.blobs for quota in self._sought.values())
 
     # Peers
 
@@ -329,8 +331,8 @@ class BlobExchange:
                 if self.size(blob) is None:
                     self.ask(peer, blob, hops)
             return
-        asked, peer.asked = peer.asked, {}
-        for blob in asked.keys() & self.wants.keys():
+        forwarded, peer.asked = peer.asked, {}
+        for blob in forwarded.keys() & self.wants.keys():
             self.wants[blob].askers.pop(peer.connection, None)
             self._drop_unwanted(blob)
 
@@ -433,18 +435,22 @@ class BlobExchange:
             and is_promising(peer.supplier, size, left_s, now)
             and self._fits_quota(peer, blob, size)
         ]
-        return min(choices, key=lambda each: each[0].supplier.seconds_for(1, now), default=None)
+        return min(choices, key=lambda choice: choice[0].supplier.seconds_for(1, now), default=None)
 
     def _free_peers(self) -> dict[ConnectionId, BlobPeer]:
         """Return the peers that may be asked for another blob."""
-        asked = [each.connection for one in self.downloads.values() for each in one.with_rival()]
-        busy = set(asked)
+        requests = [
+            download.connection
+            for first in self.downloads.values()
+            for download in first.with_rival()
+        ]
+        busy = set(requests)
         if len(busy) >= DOWNLOADS_MAX:
             return {}  # not even the busy ones, or they would never give way to another peer
         return {
             connection: peer
             for connection, peer in self.peers.items()
-            if connection not in busy or (len(asked) < REQUESTS_MAX and peer.supplier.has_room)
+            if connection not in busy or (len(requests) < REQUESTS_MAX and peer.supplier.has_room)
         }
 
     def _fits_quota(self, peer: BlobPeer, blob: BlobId, size: int | None) -> bool:
@@ -452,7 +458,7 @@ class BlobExchange:
             return False
         if (blob in self._own or self.wants[blob].askers) and self._may_know(peer, blob):
             return True
-        return any(each.fits(blob, size, self.downloads) for each in self._sought.values())
+        return any(quota.fits(blob, size, self.downloads) for quota in self._sought.values())
 
     def begin(self, peer: BlobPeer, download: Download) -> None:
         """Record that a download has started."""
@@ -569,7 +575,7 @@ class BlobExchange:
         for download in downloads:
             is_delivered = (download.connection, download.call) == (event.connection, event.call)
             self._end(download, is_delivered=is_delivered)
-        running = [each for each in downloads if not each.is_finishing]
+        running = [download for download in downloads if not download.is_finishing]
         return running, want is not None and want.is_own
 
     def _offer_stored(self, event: BlobStored) -> None:

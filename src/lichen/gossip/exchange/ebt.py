@@ -71,7 +71,10 @@ class Ebt:
         self._compared: dict[FeedId, None] = {}
         self.confidants: set[FeedId] = set()
         self.is_guarded = False
-        """The own feed goes to no other computer, and is noted even to peers that seem current."""
+        """The publishing guard is up.
+
+        The own feed then goes to no other computer, and is noted even to peers that seem current.
+        """
 
     def open(
         self,
@@ -205,7 +208,7 @@ class Ebt:
     def note_omitted(self, feeds: Iterable[FeedId], now: float) -> None:
         """Note these feeds in the sessions that have omitted them, so that the peers answer."""
         # A hosted member has had a note of every feed that it has noted, and gets no others.
-        sessions = [each for each in self.sessions.values() if not each.is_member]
+        sessions = [session for session in self.sessions.values() if not session.is_member]
         for feed in feeds:
             for session in sessions:
                 if feed in session.slots:

@@ -72,9 +72,9 @@ def parse_request(args: bytes) -> HistoryRequest | str:
 
 
 def _read_first(options: dict[str, object]) -> int | None:
-    given = [options[name] for name in ("sequence", "seq") if options.get(name) is not None]
+    sequences = [options[name] for name in ("sequence", "seq") if options.get(name) is not None]
     numbers = []
-    for value in given:
+    for value in sequences:
         number = int(value) if isinstance(value, float) and value.is_integer() else value
         if not isinstance(number, int) or isinstance(number, bool):
             return None
@@ -229,7 +229,10 @@ class HistoryCaller:
             self._earliest = min(self._earliest, at)
 
     def take_next(self, now: float) -> tuple[FeedId, bool] | None:
-        """Return the next feed to request and whether it is live, or None."""
+        """Return the next feed to request and whether it is live.
+
+        None means that no feed is due, or that the limit of open streams is reached.
+        """
         if len(self.by_call) >= HISTORY_ASKED_MAX or now < self._earliest:
             return None
         for feed, at in self.queue.items():

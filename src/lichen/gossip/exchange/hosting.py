@@ -29,11 +29,11 @@ class Hosting(msgspec.Struct):
     """What one core knows of the other peers of its host. Empty for an ordinary peer."""
 
     host: FeedId | None = None
-    """None unless this peer is a member."""
+    """The host that runs this peer; None unless this peer is a member."""
     running: frozenset[FeedId] = frozenset()
     """The peers that run in this process. No socket may lead to them."""
     members: Mapping[FeedId, Interests] = {}
-    """Empty unless this peer is the host."""
+    """The hosted members, each with its interests; empty unless this peer is the host."""
     carried: dict[FeedId, int] = {}
     """The feeds of the members and those that they want, each with the number of reasons."""
     contacts: dict[FeedId, int] = {}
@@ -57,12 +57,14 @@ class Hosting(msgspec.Struct):
 
     def known_to(self, peer: FeedId) -> list[FeedId]:
         """Return the members of whom a peer is a contact."""
-        return [member for member, each in self.members.items() if peer in each.contacts]
+        return [member for member, interests in self.members.items() if peer in interests.contacts]
 
     def is_compared_with(self, feed: FeedId, peer: FeedId) -> bool:
         """Return whether a peer may learn that a feed's author is the contact of a member."""
-        contacts = (each.contacts for each in self.members.values())
-        return any(feed in each and (feed == peer or each.get(peer)) for each in contacts)
+        contact_lists = (interests.contacts for interests in self.members.values())
+        return any(
+            feed in contacts and (feed == peer or contacts.get(peer)) for contacts in contact_lists
+        )
 
     def disclosed_to(self, peer: FeedId) -> set[FeedId]:
         """Return the feeds that members would exchange with a contact of theirs."""

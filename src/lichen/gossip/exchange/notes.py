@@ -62,8 +62,8 @@ def _to_number(value: object) -> float:
     if isinstance(value, list) and len(value) == 1 and not isinstance(value[0], bool):
         return _to_number(value[0])
     if isinstance(value, str):
-        found = _match_decimal(value)
-        value = float(found[1]) if found is not None else 0
+        match = _match_decimal(value)
+        value = float(match[1]) if match is not None else 0
     try:
         return float(value) if isinstance(value, int | float) else 0.0
     except OverflowError:

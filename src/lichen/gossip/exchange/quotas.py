@@ -91,12 +91,12 @@ class BlobQuota:
         if feed is None or size > min(self._quotas.get(feed, 0), self._quota_bytes):
             return False
         coming = {
-            other: max(each.expected or self._largest for each in download.with_rival())
+            other: max(copy.expected or self._largest for copy in download.with_rival())
             for other, download in downloads.items()
             if other in self.blobs
         }
         coming[blob] = size
-        of_feed = sum(expected for each, expected in coming.items() if self.blobs[each] == feed)
+        of_feed = sum(expected for other, expected in coming.items() if self.blobs[other] == feed)
         return of_feed <= self._quotas.get(feed, 0) and sum(coming.values()) <= self._quota_bytes
 
     def stored(self, blob: BlobId, size: int) -> None:
@@ -124,11 +124,11 @@ def choose_evicted(held: Iterable[HeldBlob], excess: int, now_s: float) -> list[
     the user is probably looking at them. The very last are those whose message may be on its way.
     """
     chosen: list[BlobId] = []
-    for each in sorted(held, key=lambda each: _rank(each, now_s)):
+    for candidate in sorted(held, key=lambda candidate: _rank(candidate, now_s)):
         if excess <= 0:
             break
-        chosen.append(each.blob)
-        excess -= each.size
+        chosen.append(candidate.blob)
+        excess -= candidate.size
     return chosen
 
 

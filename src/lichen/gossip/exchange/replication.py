@@ -79,12 +79,12 @@ class FollowGraph:
 
         The last answer is kept, because a page asks for the owner's dozens of times.
         """
-        asked = (source, self._changes)
-        (kept_for, values) = self._listed
-        if kept_for != asked:
+        key = (source, self._changes)
+        (cached_key, values) = self._listed
+        if cached_key != key:
             edges = self._edges.get(source, {}).copy()
             values = {target: value for target, (value, _) in edges.items()}
-            self._listed = asked, values
+            self._listed = key, values
         return values
 
     def add(self, contact: Contact) -> bool:
@@ -102,9 +102,9 @@ class FollowGraph:
 
     def distances(self, start: FeedId, hops_max: int) -> dict[FeedId, float]:
         """Return the distance of every feed that is reached from ``start``, nearest first."""
-        found: dict[FeedId, float] = {start: 0}
-        self.relax(found, start, hops_max)
-        return found
+        distances: dict[FeedId, float] = {start: 0}
+        self.relax(distances, start, hops_max)
+        return distances
 
     def relax(self, found: dict[FeedId, float], start: FeedId, hops_max: int) -> bool:
         """Propagate the distance of ``start`` to the feeds that it brings nearer, in ``found``.
@@ -140,7 +140,7 @@ class Changes(msgspec.Struct, frozen=True):
     refused: tuple[tuple[FeedId, FeedId], ...]
     """(author, peer) pairs: the author has blocked the peer, or is hidden from it."""
     allowed: tuple[tuple[FeedId, FeedId], ...]
-    """(author, peer) pairs for which that has ended."""
+    """(author, peer) pairs: the author has stopped blocking the peer, or being hidden from it."""
 
 
 class SharedMinutes(msgspec.Struct, frozen=True):
@@ -256,9 +256,9 @@ class Replication:
         self._needed = needed
         self._hosts = hosts
         by_feed: dict[FeedId, list[SharedMinutes]] = {}
-        for each in minutes:
-            for feed in each.lasts:
-                by_feed.setdefault(feed, []).append(each)
+        for shared in minutes:
+            for feed in shared.lasts:
+                by_feed.setdefault(feed, []).append(shared)
         self._minutes = by_feed
         self._merge_fellows()
         self._note_own_blocks(people)
@@ -444,7 +444,7 @@ class Replication:
         minutes = self._minutes.get(feed)
         if not minutes or feed == self.own or self.graph.value(feed, peer) != BLOCK:
             return 0
-        last = max((each.lasts[feed] for each in minutes if peer in each.readers), default=0)
+        last = max((shared.lasts[feed] for shared in minutes if peer in shared.readers), default=0)
         return min(last, self.graph.sequence(feed, peer) - 1)
 
     def limit(self, feed: FeedId, peer: FeedId) -> float:
@@ -479,7 +479,11 @@ class Replication:
         return self._published.value(self.own, peer) == FOLLOW and self.is_followed(peer)
 
     def seems_followed(self, peer: FeedId) -> bool:
-        """Like ``is_publicly_followed``, but also under a block that keeps the connection."""
+        """Return whether the own feed follows a peer, as far as others can tell.
+
+        Unlike ``is_publicly_followed``, it stays true under a private block that keeps the
+        connection.
+        """
         is_kept = self.is_followed(peer) or (self.is_blocked(peer) and not self.is_shut_out(peer))
         return is_kept and self._published.value(self.own, peer) == FOLLOW
 

@@ -83,7 +83,7 @@ class EbtSession:
     backlog_at: float = 0.0
     """When the peer last sent a message that it had claimed before."""
     recent_count: int = 0
-    """Such messages since the backlog was last balanced."""
+    """Messages that the peer had claimed before and has sent since the last rebalancing."""
     misses: int = 0
     """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
     precedence: int = 0
@@ -105,7 +105,7 @@ class EbtSession:
     going: FeedId | None = None
     """The feed being sent. Feeds are sent whole, because users read feed by feed."""
     ready: dict[FeedId, None] = field(default_factory=dict)
-    """The feeds to send after it, in order of request: a peer notes its nearest feeds first."""
+    """The feeds to send after ``going``, in order of request: a peer notes its nearest first."""
     fresh: dict[FeedId, None] = field(default_factory=dict)
     """Feeds with a few new messages. Every other run is taken from these."""
     _was_fresh: bool = False
@@ -131,9 +131,9 @@ class EbtSession:
 
     def _note_to_mute(self, feed: FeedId, *, receives: bool) -> None:
         """Confirm received messages: on any note, go-ssb resends every feed from its last note."""
-        for each, sequence in self.unconfirmed.items():
-            if each not in self.unasked:
-                self.notes.setdefault(each, encode_note(sequence, receives=True))
+        for other_feed, sequence in self.unconfirmed.items():
+            if other_feed not in self.unasked:
+                self.notes.setdefault(other_feed, encode_note(sequence, receives=True))
         self.unconfirmed.clear()
         if receives:
             self.unasked.pop(feed, None)

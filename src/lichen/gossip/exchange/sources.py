@@ -53,7 +53,7 @@ class Sources:
         self._replication = replication
         self._sessions = sessions
         self._source: dict[FeedId, ConnectionId] = {}
-        """In the order in which the feeds were asked for."""
+        """The source of each feed, in the order in which the feeds were asked for."""
         self._doubted: dict[FeedId, None] = {}
         """Feeds whose source has failed so often that another peer may be asked."""
         self._stuck: dict[tuple[FeedId, int], float] = {}
@@ -138,8 +138,8 @@ class Sources:
     def offer(self, session: EbtSession, feed: FeedId, claim: int, now: float) -> bool:
         """Ask a peer that claims more than we have, unless the source is worth waiting for.
 
-        It is if the claim is a new message and the source has delivered new messages before. Return
-        whether the peer was asked.
+        The source is worth that if the claim is a new message and the source has delivered new
+        messages before. Return whether the peer was asked.
         """
         slot = session.slots[feed]
         if feed in self.frozen or slot.is_asked or slot.is_refused:
@@ -243,8 +243,8 @@ class Sources:
         """Return the other sessions by precedence, and in turn among equals."""
         sessions = list(self._sessions.values())
         if after in self._sessions:
-            place = list(self._sessions).index(after)
-            sessions = sessions[place + 1 :] + sessions[:place]
+            index = list(self._sessions).index(after)
+            sessions = sessions[index + 1 :] + sessions[:index]
         return sorted(sessions, key=attrgetter("precedence"), reverse=True)
 
     def resync(self, session: EbtSession, feed: FeedId, now: float) -> None:
@@ -263,8 +263,10 @@ class Sources:
         """
         if not any(connection in busy for connection in self._sessions):
             self.unstored.clear()
-        for each in self._sessions.values():
-            each.precedence = 2 if self._replication.is_followed(each.peer) else int(each.call > 0)
+        for session in self._sessions.values():
+            session.precedence = (
+                2 if self._replication.is_followed(session.peer) else int(session.call > 0)
+            )
         loaded = {source for _, source, _ in self.promised()}
         idle = [session for session in self._sessions.values() if session not in loaded]
         stuck, self._stuck = self._stuck, {}
@@ -346,7 +348,7 @@ class Sources:
         if now - source.backlog_at < STALL_S:
             # The feed waits for its turn, and would wait again at a peer that has a backlog too.
             due = self.arrived(feed) + 1
-            taker = next((each for each in idle if each.can_send(feed, due)), None)
+            taker = next((session for session in idle if session.can_send(feed, due)), None)
             if taker is not None:
                 self.count_broken(source, feed)
                 self.ask(taker, feed, now)

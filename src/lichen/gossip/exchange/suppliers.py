@@ -54,7 +54,7 @@ class Supplier(msgspec.Struct, eq=False):
     """Our downloads on one connection, and the rate at which they arrive."""
 
     downloads: dict[int, Download] = {}
-    """By call, in order of request, until the blob is on disk."""
+    """The downloads by call, in order of request. Each stays until its blob is on disk."""
     allowed_count: int = 1
     has_failed: bool = False
     """The latest download that ended did not give us its blob."""
@@ -65,7 +65,7 @@ class Supplier(msgspec.Struct, eq=False):
     @property
     def owed_bytes(self) -> int:
         """The bytes that were requested and have not arrived."""
-        return sum(each.owed_bytes for each in self.downloads.values())
+        return sum(download.owed_bytes for download in self.downloads.values())
 
     @property
     def has_room(self) -> bool:
@@ -73,12 +73,14 @@ class Supplier(msgspec.Struct, eq=False):
         if len(self.downloads) >= self.allowed_count:
             return False
         owed = self.owed_bytes
-        asked = owed + sum(each.received for each in self.downloads.values())
-        return asked < ASK_BYTES_MIN or (owed <= self._recent_bytes and asked < BLOB_BYTES_MAX)
+        requested = owed + sum(download.received for download in self.downloads.values())
+        return requested < ASK_BYTES_MIN or (
+            owed <= self._recent_bytes and requested < BLOB_BYTES_MAX
+        )
 
     def running(self) -> list[Download]:
         """Return the downloads whose calls are open, in order of request."""
-        return [each for each in self.downloads.values() if not each.is_finishing]
+        return [download for download in self.downloads.values() if not download.is_finishing]
 
     def begin(self, download: Download) -> None:
         """Record a request."""
@@ -94,9 +96,9 @@ class Supplier(msgspec.Struct, eq=False):
 
     def hear(self, call: int, now: float) -> None:
         """Record progress of a call, and so of the later ones, which wait behind it."""
-        for each in self.downloads.values():
-            if each.call >= call:
-                each.heard_at = now
+        for download in self.downloads.values():
+            if download.call >= call:
+                download.heard_at = now
 
     def end(self, download: Download, *, is_delivered: bool) -> None:
         """Record the outcome of a request."""
@@ -112,9 +114,9 @@ class Supplier(msgspec.Struct, eq=False):
 
     def seconds_left(self, download: Download, now: float) -> float:
         """Estimate when a download ends. A silence is expected to last as long again."""
-        ahead = (each for each in self.downloads.values() if each.call <= download.call)
+        ahead = (other for other in self.downloads.values() if other.call <= download.call)
         silent_s = now - download.heard_at
-        return silent_s + self.seconds_for(sum(each.owed_bytes for each in ahead), now)
+        return silent_s + self.seconds_for(sum(other.owed_bytes for other in ahead), now)
 
     def _decay(self, now: float) -> float:
         # With this weight, a steady rate gives the same average for frames of any size.

@@ -5,7 +5,10 @@ import msgspec
 GAP_S_MAX = 86_400.0
 """A longer interruption is an absence. A night or an update is shorter."""
 ABSENCES_MAX = 8
-"""Two months of weekends. Older ones are merged, since a question may still wait for them."""
+"""Absences that are listed: two months of weekends.
+
+Older ones are merged, since a question may still wait for them.
+"""
 
 Absence = tuple[float, float]
 """When a host left, and when it returned."""
@@ -19,12 +22,12 @@ class Uptime(msgspec.Struct, frozen=True):
 
     def extended_to(self, now_s: float) -> Uptime:
         """Return the uptime of a host that serves its members now, even if the clock went back."""
-        found = [(left, min(back, now_s)) for left, back in self.absences if left < now_s]
+        absences = [(left, min(back, now_s)) for left, back in self.absences if left < now_s]
         if now_s - self.until_s > GAP_S_MAX:
-            found.append((self.until_s, now_s))
-        if len(found) > ABSENCES_MAX:
-            found[:2] = [(found[0][0], found[1][1])]
-        return Uptime(now_s, tuple(found))
+            absences.append((self.until_s, now_s))
+        if len(absences) > ABSENCES_MAX:
+            absences[:2] = [(absences[0][0], absences[1][1])]
+        return Uptime(now_s, tuple(absences))
 
     def was_absent(self, from_s: float, to_s: float, now_s: float) -> bool:
         """Return whether the host was absent during any part of a period.

@@ -26,9 +26,9 @@ FRAME_BYTES_MIN = 15
 """Modems made for AX.25 drop anything shorter than its addresses."""
 PART_BYTES = 190
 FRAME_BYTES_MAX = HEADER_BYTES + TAG_BYTES + 5 + 2 + PART_BYTES
-"""With a call sign it still fits the 255 bytes of a LoRa packet."""
+"""The longest frame. With a call sign it still fits the 255 bytes of a LoRa packet."""
 PARTS_MAX = 140
-"""Enough for the longest valid message, even if it does not compress."""
+"""Parts of one message: enough for the longest valid one, even if it does not compress."""
 SEQUENCE_MAX = 2**31 - 1
 WINDOW = 8
 """How many messages after its head a station asks for, and keeps parts of."""
@@ -77,8 +77,8 @@ def split(packed: bytes) -> list[bytes]:
 
 def encode_part(station: int, part: Part) -> bytes:
     """Return the frame for a part."""
-    kind, place = (NEWS, b"") if part.is_news else (PART, bytes((part.index, part.count)))
-    return _frame(kind, station, part.tag + _varint(part.sequence) + place + part.data)
+    kind, position = (NEWS, b"") if part.is_news else (PART, bytes((part.index, part.count)))
+    return _frame(kind, station, part.tag + _varint(part.sequence) + position + part.data)
 
 
 def encode_heads(station: int, heads: Iterable[Head]) -> tuple[bytes, int]:
@@ -131,13 +131,13 @@ class _Reader:
         self._rest = body
 
     def heads(self) -> tuple[Head, ...]:
-        found = []
+        heads = []
         while self._rest:
             tag = self._take(TAG_BYTES)
             sequence, asks = divmod(self._number(2 * SEQUENCE_MAX + 1), 2)
             held = tuple(self._mask() for _ in range(self._number(WINDOW))) if asks else None
-            found.append(Head(tag, sequence, held))
-        return tuple(found)
+            heads.append(Head(tag, sequence, held))
+        return tuple(heads)
 
     def part(self, *, is_news: bool) -> Part:
         tag = self._take(TAG_BYTES)

@@ -36,7 +36,7 @@ class Channel(msgspec.Struct, frozen=True):
 
     bitrate: int
     duty_percent: float
-    """The share of any hour in which it may transmit; 0 for listening only."""
+    """The share of any hour in which the station may transmit; 0 for listening only."""
     keying_s: float = 0.45
     """What a transmission takes besides its bytes: preamble and tail. Dire Wolf needs 0.4 s."""
     header_bytes: int = 0
@@ -69,7 +69,7 @@ class FrameEnded(msgspec.Struct, frozen=True):
     """The modem has sent the last frame or given it up, and can take the next."""
 
     was_refused: bool = False
-    """It answered "busy", so the frame was probably not sent."""
+    """The modem answered "busy", so the frame was probably not sent."""
 
 
 class Heard(msgspec.Struct, frozen=True):
@@ -77,7 +77,7 @@ class Heard(msgspec.Struct, frozen=True):
 
     frame: bytes
     call: str = ""
-    """The call sign in its header, if it had one."""
+    """The call sign in the frame's header; empty if it had none."""
 
 
 class StationWoke(msgspec.Struct, frozen=True):
@@ -132,7 +132,11 @@ class Backlog(msgspec.Struct, frozen=True):
     count: int
     since: float
     reason: Literal["queued", "budget", "modem", "withheld", "too-far", "unanswered"]
-    """``withheld``: ``Feeds.packed`` refuses the next one. ``unanswered``: asked for."""
+    """Why the messages wait.
+
+    With ``withheld``, ``Feeds.packed`` refuses the next one. With ``unanswered``, this station
+    lacks them and asks for them.
+    """
 
 
 class Status(msgspec.Struct, frozen=True):
@@ -140,7 +144,7 @@ class Status(msgspec.Struct, frozen=True):
 
     neighbours: tuple[Neighbour, ...]
     airtime_s: float
-    """Used in the last hour."""
+    """The airtime that was used in the last hour."""
     airtime_s_max: float
     resumes_at: float | None
     """When the budget allows the next frame, if one waits for it."""

@@ -115,7 +115,7 @@ class Station:
         self._quiet_at = 0.0
         """When the parts that another station is sending have probably ended."""
         self._turn_at = 0.0
-        """When this station may answer after them."""
+        """When this station may answer after the parts that another station is sending."""
         self._is_answering = False
         self._greets_at = 0.0
         self._wake_at = NEVER
@@ -160,7 +160,7 @@ class Station:
             airtime_s_max=self.budget.airtime_s_max,
             resumes_at=resumes_at if now < resumes_at < NEVER else None,
             outgoing=tuple(filter(None, map(self._outgoing, tracks))),
-            incoming=tuple(_incoming(each) for each in tracks if each.is_behind),
+            incoming=tuple(_incoming(track) for track in tracks if track.is_behind),
             frames_sent=self._sent,
             frames_heard=self._heard,
             frames_foreign=self._foreign,
@@ -232,7 +232,9 @@ class Station:
 
     def _forget(self) -> None:
         before = self._now - MEMORY_S
-        for number in [n for n, each in self._neighbours.items() if each.heard_at < before]:
+        for number in [
+            n for n, neighbour in self._neighbours.items() if neighbour.heard_at < before
+        ]:
             del self._neighbours[number]
         for track in list(self._tracks.values()):
             if track.refusal and track.refusal.renewed_at < before:
@@ -260,7 +262,7 @@ class Station:
         for head in frame.body:
             tracks = [self._track_of(feed) for feed in self._feeds.tagged(head.tag)]
             # Of feeds with the same tag, one that agrees is probably the one that is meant.
-            for track in [each for each in tracks if each.held == head.sequence] or tracks:
+            for track in [track for track in tracks if track.held == head.sequence] or tracks:
                 self._hear_head(frame.station, track, head)
 
     def _meet(self, number: int, call: str) -> None:
@@ -272,7 +274,7 @@ class Station:
         if not known and self._now >= self._greets_at and self._is_among_few():
             # Say any head, so that somebody who has just set up a modem sees that it works.
             self._greets_at = self._now + self._slots(RECENT_SLOTS)
-            for track in islice((each for each in self._tracks.values() if each.sendable), 1):
+            for track in islice((track for track in self._tracks.values() if track.sendable), 1):
                 track.repeats, track.announcers = max(track.repeats, 1), set()
                 self._announce_soon(track)
 
@@ -283,7 +285,7 @@ class Station:
     def _hear_head(self, station: int, track: Track, head: Head) -> None:
         """Compare a neighbour's head with ours (rules 2 and 3)."""
         refusal = track.refusal
-        since = min((each.since for each in track.answers if each), default=self._now)
+        since = min((answer.since for answer in track.answers if answer), default=self._now)
         for answer in track.answers:
             answer.askers.discard(station)  # this head replaces what it said before
             if not answer.askers:
@@ -310,7 +312,7 @@ class Station:
         tracks = [self._track_of(feed) for feed in self._feeds.tagged(part.tag)]
         if tracks and not part.is_news:
             answers = (answer for track in tracks for answer in track.answers)
-            self._hold(station, any(part.sequence in each.skipped for each in answers))
+            self._hold(station, any(part.sequence in answer.skipped for answer in answers))
         for track in tracks:
             if track.feed != self._own:
                 track.news.skip(part)
@@ -424,19 +426,21 @@ class Station:
             if track.has_offers
             for offer in track.offers
         ]
-        offers.sort(key=lambda each: self._rank(*each))
+        offers.sort(key=lambda entry: self._rank(*entry))
         for track, offer, kind in offers:
             if offer is track.news:
                 yield offer.at, kind, partial(self._make_part, track, offer)
-        requests = (each.ask_at for each in tracks if each.urgent_requests)
+        requests = (track.ask_at for track in tracks if track.urgent_requests)
         yield self._after_parts(requests), "request", self._make_heads
         yield self._after_parts(map(_ASK_AT, tracks)), "heads", self._make_heads
         for track, offer, kind in offers:
             if offer is not track.news:
                 at = self._now if self._is_answering else max(offer.at, self._turn_at)
                 yield at, kind, partial(self._make_part, track, offer)
-        delayed = {each: max(each.announce_at, self._silent_until(each)) for each, _, _ in offers}
-        heads = (delayed.get(each, each.announce_at) for each in tracks)
+        delayed = {
+            track: max(track.announce_at, self._silent_until(track)) for track, _, _ in offers
+        }
+        heads = (delayed.get(track, track.announce_at) for track in tracks)
         yield self._after_parts(heads), "heads", self._make_heads
         for feed, kind in urgent.items():
             if feed in self._tracks:
@@ -444,7 +448,7 @@ class Station:
 
     def _silent_until(self, track: Track) -> float:
         """Return until when a feed's head is not said, unless it is urgent."""
-        waits = any(self._offered_at(track, each) > self._now for each in track.offers)
+        waits = any(self._offered_at(track, offer) > self._now for offer in track.offers)
         return track.announced_at + WAITING_INTERVAL_S if waits else self._now
 
     def _rank(self, track: Track, offer: Offer, kind: Kind) -> tuple[bool, bool, int]:
@@ -457,8 +461,8 @@ class Station:
         if (part := self._next_part(track, offer)) is None:
             offer.cancel()
             return None
-        for each in track.offers:
-            each.skip(part)
+        for other_offer in track.offers:
+            other_offer.skip(part)
         if offer is track.answer:
             self._urgency.note_frame(track.feed)
         self._is_answering = offer is not track.news
@@ -487,14 +491,14 @@ class Station:
         now = self._now
         urgent = self._urgency.feeds(now)
         has_airtime = self._allowed_at("heads") <= now
-        asking = (each for each in tracks if each.urgent_requests or has_airtime)
+        asking = (track for track in tracks if track.urgent_requests or has_airtime)
         saying = (
-            each
-            for each in tracks
-            if each.feed in urgent or (has_airtime and self._silent_until(each) <= now)
+            track
+            for track in tracks
+            if track.feed in urgent or (has_airtime and self._silent_until(track) <= now)
         )
-        due = (each for each in asking if each.ask_at <= now)
-        near = (each for each in saying if each.announce_at <= now + self._interval_s(each) / 3)
+        due = (track for track in asking if track.ask_at <= now)
+        near = (track for track in saying if track.announce_at <= now + self._interval_s(track) / 3)
         chosen = list(dict.fromkeys(sorted(due, key=_ASK_AT) + sorted(near, key=_ANNOUNCE_AT)))
         frame, count = frames.encode_heads(self.number, map(Track.head, chosen))
         for track in chosen[:count]:

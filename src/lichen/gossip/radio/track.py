@@ -13,7 +13,10 @@ Refused = Literal["withheld", "too-far"]
 LACKING_MAX = 3
 """A station that lacks more messages of a feed has a backlog."""
 URGENT_REQUESTS = 4
-"""If so many requests brought nothing, the answer probably waits for airtime."""
+"""How many requests for a feed are urgent.
+
+If so many brought nothing, the answer probably waits for airtime.
+"""
 
 
 class Offer:
@@ -80,7 +83,7 @@ class Track:
         self.repeats = 0
         """How often this station will say the head even if others do."""
         self.announcers: set[int] = set()
-        """The stations that have said it meanwhile."""
+        """The other stations that have said the head while ``repeats`` was above 0."""
 
         self.wanted = 0
         """The highest sequence heard, which anybody can have forged."""
@@ -98,7 +101,7 @@ class Track:
         self.news = Offer()
         """New messages, sent unasked."""
         self.answer = Offer()
-        """For stations that lack few messages; they do not wait behind another's backlog."""
+        """The offer for stations that lack few messages; they do not wait behind a backlog."""
         self.backlog = Offer()
         self.refusal: Refusal | None = None
 
@@ -120,7 +123,7 @@ class Track:
     @property
     def offers(self) -> list[Offer]:
         """Return the offers that have something to send."""
-        return [each for each in (self.news, self.answer, self.backlog) if each.skipped]
+        return [offer for offer in (self.news, self.answer, self.backlog) if offer.skipped]
 
     def answer_to(self, head: Head) -> Offer:
         """Return the offer that serves a lower head."""
@@ -142,7 +145,10 @@ class Track:
         if not self.is_behind:
             return Head(self.tag, self.sendable)
         last = max(self.parts, default=self.held)
-        masks = (_mask_of(self.parts.get(each, [None])) for each in range(self.held + 1, last + 1))
+        masks = (
+            _mask_of(self.parts.get(sequence, [None]))
+            for sequence in range(self.held + 1, last + 1)
+        )
         return Head(self.tag, self.held, tuple(masks))
 
     def keep(self, part: Part) -> None:
@@ -167,7 +173,11 @@ class Track:
         self.asks = 0
         self.attempts = 0
         self.urgent_requests = URGENT_REQUESTS
-        self.parts = {each: kept for each, kept in self.parts.items() if 0 < each - held <= WINDOW}
+        self.parts = {
+            sequence: parts
+            for sequence, parts in self.parts.items()
+            if 0 < sequence - held <= WINDOW
+        }
         if not self.is_behind:
             self.give_up()
 

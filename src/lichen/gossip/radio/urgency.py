@@ -9,7 +9,7 @@ from lichen.gossip.radio.shares import Kind, Shares
 from lichen.gossip.radio.track import Offer, Track
 
 FRAMES_MAX = 8
-"""Enough to say a new head three times, and to repeat five lost parts."""
+"""Urgent frames after a feed has grown: three for the new head, and five for lost parts."""
 URGENT_S = 3600.0
 """How long a message counts as new."""
 FEEDS_MAX = 3
@@ -30,7 +30,7 @@ class Urgency:
         """Make the next frames of a feed urgent."""
         self._left.pop(feed, None)
         self._left[feed] = FRAMES_MAX, now + URGENT_S
-        others = [each for each in self._left if each != self._own]
+        others = [other for other in self._left if other != self._own]
         if len(others) > FEEDS_MAX:
             del self._left[others[0]]
 

@@ -39,7 +39,7 @@ class _Pace(msgspec.Struct, eq=False):
     count: float = 0.0
     seconds: float = 0.0
     since: float | None = None
-    """When it was last seen with a backlog; None if it had none."""
+    """When the peer was last seen with a backlog; None if it had none in the last round."""
 
     @property
     def per_s(self) -> float:
@@ -67,7 +67,9 @@ class BacklogBalancer:
 
     def rebalance(self, now: float) -> None:
         """Even out the backlogs of the peers."""
-        self._paces = {each: self._paces.get(each) or _Pace() for each in self._sessions}
+        self._paces = {
+            connection: self._paces.get(connection) or _Pace() for connection in self._sessions
+        }
         loads = dict.fromkeys(self._sessions.values(), 0)
         queue: list[tuple[FeedId, EbtSession, int, bool]] = []
         for feed, source, count in self._sources.promised():
@@ -85,10 +87,12 @@ class BacklogBalancer:
         moves: list[tuple[EbtSession, FeedId]] = []
         for feed, source, count, is_waiting in reversed(queue if idle else ()):
             able = (
-                each
-                for each in idle
-                if each.can_send(feed, source.claims[feed])
-                and self._is_sooner(each, loads[each] + count, source, loads[source], is_waiting)
+                session
+                for session in idle
+                if session.can_send(feed, source.claims[feed])
+                and self._is_sooner(
+                    session, loads[session] + count, source, loads[source], is_waiting
+                )
             )
             taker = min(able, key=loads.__getitem__, default=None)
             if taker is not None:

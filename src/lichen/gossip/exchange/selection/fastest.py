@@ -37,7 +37,7 @@ class FastestSource:
         self._deadlines = Timers()
         """When to check for the message, by feed."""
         self._since: dict[FeedId, float] = {}
-        """Since when each of them is awaited."""
+        """Since when the announced message of each feed is awaited."""
         self._overtaken: dict[FeedId, ConnectionId] = {}
         """The source of each feed for which another peer announced first."""
 

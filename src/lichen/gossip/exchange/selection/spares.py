@@ -76,17 +76,17 @@ class Spares:
         def rank(session: EbtSession) -> tuple[bool, int, float]:
             return session.is_doubted, -session.claims[feed], session.slots[feed].heard_at
 
-        asked = [each for each in self._asked.get(feed, ()) if each in self._sessions]
+        spares = [spare for spare in self._asked.get(feed, ()) if spare in self._sessions]
         others = [
             session
             for connection, session in self._sessions.items()
             if session.can_send(feed, 0)
-            and not (session.slots[feed].is_asked or connection in asked)
+            and not (session.slots[feed].is_asked or connection in spares)
         ]
-        for session in nsmallest(SPARES_MAX - len(asked), others, key=rank):
+        for session in nsmallest(SPARES_MAX - len(spares), others, key=rank):
             session.note(feed, self._log.audited(feed), receives=True)
-            asked.append(session.connection)
-        self._asked[feed] = asked
+            spares.append(session.connection)
+        self._asked[feed] = spares
 
     def dismiss(self, feed: FeedId) -> None:
         """Ask the spares of a feed to stop sending."""
