@@ -110,8 +110,8 @@ def encode_address(address: NetAddress | OtherAddress) -> str:
         return address.text
     host = address.host
     port = address.port
-    place = f"//{join_host(host, port)}" if address.transport in WEB_PORTS else f"{host}:{port}"
-    text = f"{address.transport}:{place}{address.path}~shs:{address.key[1:45]}"
+    endpoint = f"//{join_host(host, port)}" if address.transport in WEB_PORTS else f"{host}:{port}"
+    text = f"{address.transport}:{endpoint}{address.path}~shs:{address.key[1:45]}"
     if address.seed is None:
         return text
     return f"{text}:{b2a_base64(address.seed, newline=False).decode('ascii')}"
@@ -123,13 +123,13 @@ def _parse_multiserver(text: str) -> NetAddress | OtherAddress:
         with suppress(AddressError):  # a legacy host may look like a transport name
             return _parse_legacy(text)
     key = _key_of(protocols)
-    transport, *place = (_unescape(data) for data in protocols[0])
+    transport, *endpoint_parts = (_unescape(data) for data in protocols[0])
     if key is None or len(protocols) != 2 or protocols[1][0] != "shs":
         return OtherAddress(text, key)
     path = ""
     if transport in WEB_PORTS:
-        place, path = _place_and_path(":".join(place))
-    host, port = _host_and_port(transport, place)
+        endpoint_parts, path = _place_and_path(":".join(endpoint_parts))
+    host, port = _host_and_port(transport, endpoint_parts)
     seed = _seed_of(protocols[1][2:])
     if host is None or port is None or seed is None or len(path) > PATH_CHARACTERS_MAX:
         return OtherAddress(text, key)
@@ -137,7 +137,7 @@ def _parse_multiserver(text: str) -> NetAddress | OtherAddress:
 
 
 def _place_and_path(url: str) -> tuple[list[str], str]:
-    """Split what follows ``ws:``, which multiserver reads as a URL.
+    """Split the URL after ``ws:`` into its host and port, cut at each colon, and its path.
 
     ``!``, ``;`` and ``~`` are percent-encoded, so that the path needs no escapes in an address.
     """
@@ -147,14 +147,14 @@ def _place_and_path(url: str) -> tuple[list[str], str]:
     return authority.split(":"), f"/{encoded}" if encoded else ""
 
 
-def _host_and_port(transport: str, place: list[str]) -> tuple[str | None, int | None]:
+def _host_and_port(transport: str, endpoint_parts: list[str]) -> tuple[str | None, int | None]:
     """Return host and port of an internet transport, None where one is missing or wrong."""
-    if transport not in TRANSPORTS or not place:
+    if transport not in TRANSPORTS or not endpoint_parts:
         return None, None
-    *host_parts, port_text = place
+    *host_parts, port_text = endpoint_parts
     port = _parse_port(port_text)
-    if transport in WEB_PORTS and (len(place) == 1 or port_text.endswith("]")):
-        host_parts = place
+    if transport in WEB_PORTS and (len(endpoint_parts) == 1 or port_text.endswith("]")):
+        host_parts = endpoint_parts
         port = WEB_PORTS[transport]
     # The host of a net address may hold bare colons: then it is IPv6.
     host = _without_brackets(":".join(host_parts))
@@ -168,13 +168,15 @@ def _without_brackets(host: str) -> str:
 
 def _parse_legacy(text: str) -> NetAddress:
     address, _, seed_text = text.partition("~")
-    *place, key = address.split(":")
+    *endpoint_parts, key = address.split(":")
     if not is_feed_id(key):
         raise AddressError(
             "this is not an address; one looks like net:HOST:PORT~shs:KEY or HOST:PORT:@KEY.ed25519"
         )
-    port = _parse_port(place[-1]) if place and place[-1] else PORT_DEFAULT
-    transport, host = _split_host(":".join(place[:-1]))
+    port = (
+        _parse_port(endpoint_parts[-1]) if endpoint_parts and endpoint_parts[-1] else PORT_DEFAULT
+    )
+    transport, host = _split_host(":".join(endpoint_parts[:-1]))
     # Both forms get mixed: net:HOST:PORT:@KEY.
     name, _, rest = host.partition(":")
     if name in TRANSPORTS and rest:
@@ -263,11 +265,11 @@ def is_ip(text: str) -> bool:
     return True
 
 
-def _split(text: str, mark: str) -> list[str]:
+def _split(text: str, separator: str) -> list[str]:
     """Split at unescaped separators, leaving the escapes in place."""
     parts = [""]
     for piece in _find_pieces(text):
-        if piece == mark:
+        if piece == separator:
             parts.append("")
         else:
             parts[-1] += piece

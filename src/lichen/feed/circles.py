@@ -45,18 +45,18 @@ MEMBER = "circle-member"
 CLOSE = "poll-close"
 REQUEST = "circle-request"
 MEMBERS_MAX: Final = 200
-"""The members of a circle: an encrypted close cannot list many more answers."""
+"""The most members of a circle: an encrypted close cannot list many more answers."""
 DELEGATES_MAX: Final = 2
-"""The delegates of one seat."""
+"""The most delegates of one seat."""
 INVITED_MAX: Final = 10
 """The latest people invited by one member whose feeds are fetched before they are admitted."""
 NAME_CHARACTERS_MAX: Final = 100
 ASKED_NAME_CHARACTERS_MAX: Final = 60
-"""The name with which somebody asks by poster."""
+"""The length of the name with which somebody asks to join by poster."""
 HELPERS_MAX: Final = 3
-"""The members who take the requests of a poster, including the steward."""
+"""How many members take the requests of a poster at most, including the steward."""
 POSTERS_MAX: Final = 10
-"""The latest posters of a circle, whose requests still count."""
+"""How many of a circle's latest posters are remembered, so that their requests still count."""
 READS_KEYS: Final = 2
 """The lowest ``reads`` of a peer that can follow a change of the group's key."""
 READS_BILLS: Final = 3
@@ -91,13 +91,13 @@ class Poster(Hidden, frozen=True):
     until_ms: int
     maker: FeedId
     room: FeedId | None
-    """None if people can ask only through a host."""
+    """The room that the link leads through; None if people can ask only through a host."""
     token: str
     """The secret with which a member proves to be a helper. Empty in a public circle."""
     link: str
     """The short link. Empty in a public circle, whose minutes everybody reads."""
     doors: tuple[FeedId, ...]
-    """Those that the link names."""
+    """The helpers whom the link names."""
 
 
 class CircleState(Hidden, frozen=True, kw_only=True):
@@ -119,7 +119,7 @@ class CircleState(Hidden, frozen=True, kw_only=True):
     pin: MsgId | None = None
     """The message that the steward has pinned. It may be missing, or have other readers."""
     poster: Poster | None = None
-    """It may have expired."""
+    """The present poster, which may have expired. None if none was made, or it was revoked."""
     chosen_doors: tuple[FeedId, ...] | None = None
     """Who may be a helper besides the steward; None for anybody."""
 
@@ -233,9 +233,12 @@ class Circle(CircleState, frozen=True, kw_only=True):
         return {feed: offer for feed, offer in offers if offer.poster and feed in remaining}
 
     def poster_hosts(self) -> list[FeedId]:
-        """Return who has agreed to the present poster. Its QR code leads to the first."""
+        """Return the hosts who have agreed to the present poster.
+
+        The QR code of the poster leads to the first of these hosts.
+        """
         key = self.poster.id if self.poster else None
-        return [feed for feed, each in self.hosts.items() if each.poster == key]
+        return [feed for feed, offer in self.hosts.items() if offer.poster == key]
 
     def awaited_hosts(self) -> list[FeedId]:
         """Return the hosts who could agree to the present poster, unless one of them has."""
@@ -301,21 +304,24 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def state_at(self, entry: JsonValue) -> CircleState | None:
         """Return the state after the entry with this id; None if the minutes lack it."""
-        return next((each.state for each in self.minutes if each.statement.key == entry), None)
+        return next(
+            (candidate.state for candidate in self.minutes if candidate.statement.key == entry),
+            None,
+        )
 
     def newest_key(self, feed: FeedId) -> FeedId:
-        """Return the key that has a person's place: their last one, or the given one."""
+        """Return the newest key that has replaced a key, or the key itself if none has."""
         while feed in self.replaced:
             feed = self.replaced[feed]
         return feed
 
     def earlier_keys(self, feed: FeedId) -> list[FeedId]:
         """Return the keys whose place a key has taken, directly or not, the latest first."""
-        found = [feed]
+        keys = [feed]
         for old, new in reversed([*self.replaced.items()]):
-            if new in found:
-                found.append(old)
-        return found[1:]
+            if new in keys:
+                keys.append(old)
+        return keys[1:]
 
     def has_joined(self, feed: FeedId) -> bool:
         """Return whether somebody founded it or asked to join, and neither left nor was removed."""
@@ -400,7 +406,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def knows_posters(self, feed: FeedId) -> bool:
         """Return whether somebody's peer has shown that it can list a poster's requests."""
-        has_made_one = any(each.maker == feed for each in self.posters)
+        has_made_one = any(poster.maker == feed for poster in self.posters)
         return has_made_one or feed in self.updated or feed in self.door_offers
 
     def is_poster_exposed(self) -> bool:
@@ -412,9 +418,11 @@ class Circle(CircleState, frozen=True, kw_only=True):
         if poster is None or poster.room is None:
             return False
         if self.group is None:
-            return any(each in self.refused and each not in self.members for each in poster.doors)
-        since = (each.statement for each in self.minutes if each.state.poster == poster)
-        return any(each.type == CIRCLE and "key" in each.content for each in since)
+            return any(
+                helper in self.refused and helper not in self.members for helper in poster.doors
+            )
+        since = (entry.statement for entry in self.minutes if entry.state.poster == poster)
+        return any(statement.type == CIRCLE and "key" in statement.content for statement in since)
 
     def is_continued_by_deputy(self, new: Circle, reader: FeedId | None = None) -> bool:
         """Return whether ``new`` takes the place of this circle: for everybody, or for a reader.
@@ -434,9 +442,12 @@ class Circle(CircleState, frozen=True, kw_only=True):
         return is_present or new.was_followed_by(reader) or self._has_steward_followed(new)
 
     def was_followed_by(self, feed: FeedId | None) -> bool:
-        """Return whether somebody has ever asked to join. A founder counts once another has."""
+        """Return whether somebody has ever asked to join this circle.
+
+        The founder counts as soon as anybody else has asked.
+        """
         if feed == self.founder:
-            return any(each != feed for each in self.first_asked)
+            return any(applicant != feed for applicant in self.first_asked)
         return feed in self.first_asked
 
     def _has_steward_followed(self, new: Circle) -> bool:
@@ -444,8 +455,10 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
         After a hand-over, the two could otherwise take the circle from the heir.
         """
-        stewards = {each.state.steward for each in self.minutes if each.state.deputy == new.founder}
-        last_entries = {each.statement.author: each.statement.sequence for each in self.minutes}
+        stewards = {
+            entry.state.steward for entry in self.minutes if entry.state.deputy == new.founder
+        }
+        last_entries = {entry.statement.author: entry.statement.sequence for entry in self.minutes}
         return any(
             feed == self.steward or new.first_asked[feed] < last_entries[feed]
             for feed in stewards.intersection(new.first_asked)
@@ -456,21 +469,26 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
         Of several, that is the one which the steward has followed, or else the reader.
         """
-        found = [e for e in circles if self.is_continued_by_deputy(e, reader) and e.remaining()]
-        if len(found) > 1:
-            found.sort(
-                key=lambda e: (not self._has_steward_followed(e), not e.was_followed_by(reader))
+        continuations = [
+            new for new in circles if self.is_continued_by_deputy(new, reader) and new.remaining()
+        ]
+        if len(continuations) > 1:
+            continuations.sort(
+                key=lambda new: (
+                    not self._has_steward_followed(new),
+                    not new.was_followed_by(reader),
+                )
             )
-        return found[0] if found else None
+        return continuations[0] if continuations else None
 
     def predecessors(self, get: Callable[[str], Circle | None], reader: FeedId) -> list[Circle]:
         """Return the circles that deputies have continued up to this one, the latest first."""
-        found = [self]
-        while (key := found[-1].continues) and (old := get(key)):
-            if not old.is_continued_by_deputy(found[-1], reader):
+        line = [self]
+        while (key := line[-1].continues) and (old := get(key)):
+            if not old.is_continued_by_deputy(line[-1], reader):
                 break
-            found.append(old)
-        return found[1:]
+            line.append(old)
+        return line[1:]
 
 
 def is_founding(statement: Statement) -> bool:
@@ -498,22 +516,25 @@ def requests_subject(circle: MsgId) -> str:
 
 def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     """Return the circle with this id, or None if the statements lack its first message."""
-    root = next((each for each in statements if each.key == key and is_founding(each)), None)
+    root = next(
+        (statement for statement in statements if statement.key == key and is_founding(statement)),
+        None,
+    )
     if root is None:
         return None
     own = [
-        each
-        for each in sorted(statements, key=attrgetter("sequence", "author"))
-        if each.readers == root.readers and each.content.get("circle") == key
+        statement
+        for statement in sorted(statements, key=attrgetter("sequence", "author"))
+        if statement.readers == root.readers and statement.content.get("circle") == key
     ]
     minutes = _minutes(root, own)
     continues = root.content.get("continues")
-    changes = [each for each in minutes if each.statement.type == CIRCLE]
+    changes = [entry for entry in minutes if entry.statement.type == CIRCLE]
     refused_at = _refusals(minutes)
     removals = _removals(changes) if root.readers else Removals()
-    posters = dict.fromkeys(each.state.poster for each in changes if each.state.poster)
+    posters = dict.fromkeys(entry.state.poster for entry in changes if entry.state.poster)
     names = _names(changes)
-    of_people = [each for each in own if each.type == MEMBER]
+    of_people = [statement for statement in own if statement.type == MEMBER]
     invited = _invited(minutes, of_people)
     encrypted = of_people if root.readers else []
     introductions = read_introductions(encrypted)
@@ -531,9 +552,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         feeds=tuple(dict.fromkeys((*_feeds(minutes, own, invited), *removals.until))),
         invited=frozenset(invited),
         # Every peer that can use a poster can follow a change of the key.
-        updated=frozenset(each.author for each in of_people if _reads(each) >= READS_KEYS).union(
-            names
-        ),
+        updated=frozenset(
+            statement.author for statement in of_people if _reads(statement) >= READS_KEYS
+        ).union(names),
         reading_bills={
             statement.author: statement
             for statement in reversed(encrypted)
@@ -548,7 +569,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         introductions=introductions,
         hosted=_hosted(changes, introductions) if root.readers else {},
         replaced=_replaced(changes),
-        ever_deputies=frozenset(each.state.deputy for each in changes if each.state.deputy),
+        ever_deputies=frozenset(entry.state.deputy for entry in changes if entry.state.deputy),
         first_asked=_first_asked(of_people),
         moved_seats=_moved_seats(changes),
         profiles=read_profiles(encrypted),
@@ -579,7 +600,7 @@ def feeds_in(value: JsonValue) -> list[FeedId]:
     """Return the distinct feed ids in a list."""
     if not isinstance(value, list):
         return []
-    return [*{each: None for each in value if is_feed_id(each)}]
+    return [*{feed: None for feed in value if is_feed_id(feed)}]
 
 
 def until_in(content: Mapping[str, JsonValue]) -> dict[FeedId, int]:
@@ -626,21 +647,23 @@ def hidden_by(entry: MinutesEntry) -> dict[MsgId, bool]:
 
 
 def _hidden(changes: Iterable[MinutesEntry]) -> dict[MsgId, FeedId]:
-    found: dict[MsgId, FeedId] = {}
+    hiders: dict[MsgId, FeedId] = {}
     for entry in changes:
         for key, is_hidden in hidden_by(entry).items():
             if is_hidden:
-                found[key] = entry.statement.author
+                hiders[key] = entry.statement.author
             else:
-                found.pop(key, None)
-    return found
+                hiders.pop(key, None)
+    return hiders
 
 
 def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEntry]:
     following: dict[tuple[FeedId, str], Statement] = {}
-    for each in statements:
-        if each.type in (CIRCLE, CLOSE) and isinstance(after := each.content.get("after"), str):
-            following.setdefault((each.author, after), each)
+    for statement in statements:
+        if statement.type in (CIRCLE, CLOSE) and isinstance(
+            after := statement.content.get("after"), str
+        ):
+            following.setdefault((statement.author, after), statement)
     minutes: list[MinutesEntry] = []
     state = CircleState(steward=root.author, members=(root.author,))
     entry: Statement | None = root
@@ -660,8 +683,8 @@ def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> Circl
     heir = content.get("steward")
     added = feeds_in(content.get("add"))
     if removed:
-        kept = [feed for feed in (*state.members, *added) if feed not in removed]
-        members = _extended((), kept)
+        staying = [feed for feed in (*state.members, *added) if feed not in removed]
+        members = _extended((), staying)
     else:
         members = _extended(state.members, added)
     if is_feed_id(heir) and heir in members:
@@ -687,14 +710,14 @@ def _extended(members: tuple[FeedId, ...], added: Sequence[FeedId]) -> _Members:
 
 def _members_in(entries: Sequence[MinutesEntry]) -> dict[FeedId, None]:
     """Return who is a member after any of these entries, beginning with the last entry."""
-    found: dict[FeedId, None] = {}
+    ever_members: dict[FeedId, None] = {}
     later: tuple[FeedId, ...] = ()
     for entry in reversed(entries):
         members = entry.state.members
         if members is not later and members != later[: len(members)]:
-            found |= dict.fromkeys(members)
+            ever_members |= dict.fromkeys(members)
         later = members
-    return found
+    return ever_members
 
 
 def _with_settings(
@@ -715,8 +738,8 @@ def _with_settings(
 
 def _with_deputy(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
     """Name a deputy or none. One who is removed or becomes the steward is none."""
-    named = content.get("deputy", state.deputy)
-    deputy = named if named is None or is_feed_id(named) else state.deputy
+    stated = content.get("deputy", state.deputy)
+    deputy = stated if stated is None or is_feed_id(stated) else state.deputy
     is_eligible = deputy in state.members and deputy != state.steward
     return replace(state, deputy=deputy if is_eligible else None)
 
@@ -749,21 +772,23 @@ def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | No
 
 
 def _helper_offers(of_people: Iterable[Statement]) -> dict[FeedId, bool]:
-    offers = (e for e in of_people if isinstance(e.content.get("door"), bool))
-    latest = {each.author: each for each in offers}
+    offers = (
+        statement for statement in of_people if isinstance(statement.content.get("door"), bool)
+    )
+    latest = {offer.author: offer for offer in offers}
     ordered = sorted(latest.values(), key=attrgetter("claimed_ms", "author"))
-    return {each.author: each.content["door"] is True for each in ordered}
+    return {offer.author: offer.content["door"] is True for offer in ordered}
 
 
 def _names(changes: Iterable[MinutesEntry]) -> dict[FeedId, str]:
-    found: dict[FeedId, str] = {}
+    asked_names: dict[FeedId, str] = {}
     for entry in changes:
         content = entry.statement.content
         if isinstance(names := content.get("names"), dict):
             for feed in feeds_in(content.get("add")):
                 if feed in entry.state.members and isinstance(name := names.get(feed), str):
-                    found[feed] = name[:ASKED_NAME_CHARACTERS_MAX]
-    return found
+                    asked_names[feed] = name[:ASKED_NAME_CHARACTERS_MAX]
+    return asked_names
 
 
 def _offered_before_leaving(of_people: Iterable[Statement]) -> set[FeedId]:
@@ -783,12 +808,12 @@ def _offered_before_leaving(of_people: Iterable[Statement]) -> set[FeedId]:
 
 
 def _hosted(changes: Iterable[MinutesEntry], introductions: Introductions) -> dict[FeedId, FeedId]:
-    found: dict[FeedId, FeedId | None] = {}
+    hosts: dict[FeedId, FeedId | None] = {}
     for entry in changes:
         if is_feed_id(host := entry.statement.content.get("host")):
-            found |= dict.fromkeys(_names([entry]), host)
-    found |= {feed: said[-1].host for feed, said in introductions.items()}
-    return {feed: host for feed, host in found.items() if host and host != feed}
+            hosts |= dict.fromkeys(_names([entry]), host)
+    hosts |= {feed: history[-1].host for feed, history in introductions.items()}
+    return {feed: host for feed, host in hosts.items() if host and host != feed}
 
 
 def _replaced(changes: Iterable[MinutesEntry]) -> dict[FeedId, FeedId]:
@@ -796,32 +821,32 @@ def _replaced(changes: Iterable[MinutesEntry]) -> dict[FeedId, FeedId]:
 
     So no member's key is replaced, and following the replacements always comes to an end.
     """
-    found: dict[FeedId, FeedId] = {}
+    successors: dict[FeedId, FeedId] = {}
     for entry in changes:
         for feed in feeds_in(entry.statement.content.get("add")):
             if feed in entry.state.members:
-                found.pop(feed, None)
+                successors.pop(feed, None)
         for old, new in replaced_by(entry).items():
-            found.setdefault(old, new)
-    return found
+            successors.setdefault(old, new)
+    return successors
 
 
 def _first_asked(of_people: Iterable[Statement]) -> dict[FeedId, int]:
-    found: dict[FeedId, int] = {}
-    for each in of_people:
-        if each.content.get("joined") is True:
-            found.setdefault(each.author, each.sequence)
-    return found
+    first_sequences: dict[FeedId, int] = {}
+    for statement in of_people:
+        if statement.content.get("joined") is True:
+            first_sequences.setdefault(statement.author, statement.sequence)
+    return first_sequences
 
 
 def _moved_seats(changes: Sequence[MinutesEntry]) -> dict[MsgId, MsgId]:
     """Collect the moves. One holds while the new circle has a seat, and the old one has none."""
     moves = [move for entry in changes for move in _moves_in(entry)]
-    found: dict[MsgId, MsgId] = {}
+    holders: dict[MsgId, MsgId] = {}
     for old, new in reversed(moves):
-        found.setdefault(old, found.get(new, new))
+        holders.setdefault(old, holders.get(new, new))
     seated = {*changes[-1].state.seats.values()}
-    return {old: new for old, new in found.items() if new in seated and old not in seated}
+    return {old: new for old, new in holders.items() if new in seated and old not in seated}
 
 
 def _moves_in(entry: MinutesEntry) -> list[tuple[MsgId, MsgId]]:
@@ -838,7 +863,7 @@ def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> Circle
         if is_feed_id(feed) and feed in state.members and seats.get(feed) != child:
             seats.pop(feed, None)
             if is_msg_id(child) and child != circle:
-                is_free = sum(each == child for each in seats.values()) < DELEGATES_MAX
+                is_free = sum(seat == child for seat in seats.values()) < DELEGATES_MAX
                 seats |= {feed: child} if is_free else {}
     return replace(state, seats=seats)
 
@@ -884,7 +909,9 @@ def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
         content = entry.statement.content
         if entry.statement.type == CIRCLE and content.get("left") is not True:
             seats = content.get("seats")
-            empty = [f for f in seats if seats[f] is None] if isinstance(seats, dict) else []
+            empty = (
+                [feed for feed in seats if seats[feed] is None] if isinstance(seats, dict) else []
+            )
             refused_at |= dict.fromkeys(feeds_in(content.get("remove")) + feeds_in([*empty]), index)
     return refused_at
 
@@ -908,20 +935,22 @@ def _requests(
     admitted_at = _admissions(minutes)
     moved_at = {old: index for index, entry in enumerate(minutes) for old, _ in _moves_in(entry)}
     requests = {}
-    for each in of_people:
-        is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
+    for statement in of_people:
+        is_joined, after, seat, name = map(
+            statement.content.get, ("joined", "after", "seat", "name")
+        )
         if isinstance(is_joined, bool):
             asked_at = position.get(after, len(minutes)) if is_msg_id(after) else 0
             # A claim from before the seat moved away does not ask for it back.
             may_claim = is_msg_id(seat) and moved_at.get(seat, 0) <= asked_at
-            continues = each.content.get("continues") if may_claim else None
-            requests[each.author] = JoinRequest(
-                each,
+            continues = statement.content.get("continues") if may_claim else None
+            requests[statement.author] = JoinRequest(
+                statement,
                 is_joined,
-                is_refused=refused_at.get(each.author, 0) > asked_at,
+                is_refused=refused_at.get(statement.author, 0) > asked_at,
                 seat=seat if is_msg_id(seat) else None,
                 seat_name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else "",
-                is_readmitted=is_msg_id(after) and admitted_at.get(each.author, 0) > asked_at,
+                is_readmitted=is_msg_id(after) and admitted_at.get(statement.author, 0) > asked_at,
                 continues=continues if is_msg_id(continues) else None,
             )
     return requests
@@ -932,8 +961,10 @@ def _feeds(
 ) -> tuple[FeedId, ...]:
     feeds = dict.fromkeys(entry.state.steward for entry in reversed(minutes))
     feeds |= dict.fromkeys((minutes[0].statement.author, *minutes[-1].state.members))
-    named = (each.content.get("after") for each in statements if each.type == CLOSE)
-    closed_at = {after for after in named if isinstance(after, str)}
+    after_fields = (
+        statement.content.get("after") for statement in statements if statement.type == CLOSE
+    )
+    closed_at = {after for after in after_fields if isinstance(after, str)}
     feeds |= _members_in([entry for entry in minutes if entry.statement.key in closed_at])
     feeds |= dict.fromkeys(invited)
     # Only the feed of a former member tells whether they asked a question or did a task.
@@ -943,8 +974,8 @@ def _feeds(
 def _invited(minutes: Sequence[MinutesEntry], of_people: Iterable[Statement]) -> list[FeedId]:
     """Return who has used a member's link, so that their request reaches the steward."""
     invited: dict[FeedId, list[FeedId]] = {feed: [] for feed in minutes[-1].state.members}
-    for each in of_people:
-        feed = each.content.get("invited")
-        if feed and each.author in invited and is_feed_id(feed):
-            invited[each.author].append(feed)
+    for statement in of_people:
+        feed = statement.content.get("invited")
+        if feed and statement.author in invited and is_feed_id(feed):
+            invited[statement.author].append(feed)
     return [feed for feeds in invited.values() for feed in feeds[-INVITED_MAX:]]

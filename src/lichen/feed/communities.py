@@ -45,7 +45,7 @@ class Community(Hidden, frozen=True, kw_only=True):
     """What members see as one circle. It is for showing and warning, and never for counting."""
 
     line: tuple[Circle, ...]
-    """A circle and its continuations by deputies, the latest first. Each has this community."""
+    """A circle and its continuations by deputies, the latest first."""
     undone: tuple[Circle, ...]
     """The continuations that ended when their deputy was removed for good."""
     origins: tuple[Circle, ...]
@@ -159,8 +159,10 @@ class Community(Hidden, frozen=True, kw_only=True):
 
 def _last_word_was_to_leave(key: FeedId, circles: Sequence[Circle]) -> bool:
     """Return whether somebody's latest request to any of some circles is a notice of leaving."""
-    asked = (circle for circle in circles if key in circle.requests)
-    last = max(asked, key=lambda circle: circle.requests[key].statement.sequence, default=None)
+    requested_circles = (circle for circle in circles if key in circle.requests)
+    last = max(
+        requested_circles, key=lambda circle: circle.requests[key].statement.sequence, default=None
+    )
     return last is not None and last.notice_of(key) is not None
 
 

@@ -115,14 +115,16 @@ def pub_address_of(content: dict[str, JsonValue]) -> NetAddress | None:
         return None
     try:
         if isinstance(address, str):
-            place = parse_net_address(address)
+            net_address = parse_net_address(address)
         elif isinstance(address, dict):
-            place = make_net_address(address.get("host"), address.get("port"), address.get("key"))
+            net_address = make_net_address(
+                address.get("host"), address.get("port"), address.get("key")
+            )
         else:
             return None
     except AddressError:
         return None
-    return place
+    return net_address
 
 
 def _read_object(content: bytes) -> dict[str, JsonValue]:

@@ -36,7 +36,7 @@ def without_empty_objects(content: JsonValue) -> JsonValue:
 
 def _pruned(value: JsonValue) -> JsonValue:
     if isinstance(value, dict):
-        return {name: kept for name, each in value.items() if (kept := _pruned(each)) != {}}
+        return {name: pruned for name, child in value.items() if (pruned := _pruned(child)) != {}}
     if isinstance(value, list):
-        return [kept for each in value if (kept := _pruned(each)) != {}]
+        return [pruned for child in value if (pruned := _pruned(child)) != {}]
     return value

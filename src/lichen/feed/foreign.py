@@ -18,5 +18,5 @@ def is_meant_private(content: Mapping[str, object]) -> bool:
 def authors_of(content: Mapping[str, object]) -> list[str]:
     """Return the authors of a book, which are one text or a list."""
     authors = content.get("authors")
-    named = authors if isinstance(authors, list) else [authors]
-    return [each for each in named if isinstance(each, str) and each]
+    names = authors if isinstance(authors, list) else [authors]
+    return [name for name in names if isinstance(name, str) and name]

@@ -71,6 +71,7 @@ class Rules(Hidden, frozen=True):
     limits: Mapping[FeedId, float] = {}
     """The last sequence that is shown of each feed."""
     others_limit: float = inf
+    """The last sequence that is shown of a feed that is not in ``limits``."""
     removed: frozenset[FeedId] = frozenset()
     holders: frozenset[FeedId] = frozenset()
     """Who was given the first key, except in a silenced message."""
@@ -105,7 +106,7 @@ class Rules(Hidden, frozen=True):
         return Visibility.SHOWN if kind == MEMBER else Visibility.SILENCED
 
     def named(self) -> set[FeedId]:
-        """Return the feeds for which more than ``others_limit`` counts."""
+        """Return the feeds that have a rule of their own, besides ``others_limit``."""
         return {*self.ranges, *self.limits, *self.removed, *self.holders}
 
     def agrees_until(self, other: Rules, feed: FeedId) -> float:
@@ -113,11 +114,11 @@ class Rules(Hidden, frozen=True):
         ends = [inf]
         if self._standing(feed) != other._standing(feed):
             ends += self.limit_of(feed), other.limit_of(feed)
-        ours = self.ranges.get(feed, _NO_SWITCH)
-        theirs = other.ranges.get(feed, _NO_SWITCH)
-        for key_hash in {*ours, *theirs}:
-            first, last = ours.get(key_hash, (inf, inf))
-            other_first, other_last = theirs.get(key_hash, (inf, inf))
+        own_ranges = self.ranges.get(feed, _NO_SWITCH)
+        other_ranges = other.ranges.get(feed, _NO_SWITCH)
+        for key_hash in {*own_ranges, *other_ranges}:
+            first, last = own_ranges.get(key_hash, (inf, inf))
+            other_first, other_last = other_ranges.get(key_hash, (inf, inf))
             if first != other_first:
                 ends += first - 1, other_first - 1
             if last != other_last:
@@ -135,9 +136,9 @@ class Access(Hidden, frozen=True):
     circles: tuple[Circle, ...] = ()
     """The own circle, and then its continuations by deputies."""
     left: frozenset[FeedId] = frozenset()
-    """Who has left the group or was removed. Without an own circle, only the former."""
+    """Who has left the group or was removed; only who has left if there is no own circle."""
     records: tuple[Record, ...] = ()
-    """Those that are not void, in the order of their sequences."""
+    """The records that are not void, in the order of their sequences."""
 
     @property
     def circle(self) -> Circle | None:
@@ -156,16 +157,16 @@ class Access(Hidden, frozen=True):
 
     def members(self) -> list[FeedId]:
         """Return who should have all keys."""
-        found = dict.fromkeys(feed for circle in self.circles for feed in circle.remaining())
+        remaining = dict.fromkeys(feed for circle in self.circles for feed in circle.remaining())
         gone = self.left.union(self._replaced())
-        return [feed for feed in found if feed not in gone]
+        return [feed for feed in remaining if feed not in gone]
 
     def _replaced(self) -> set[FeedId]:
         """Return the keys that were replaced in a continuation, which the old circle still lists.
 
         The word of a deputy who was dismissed is not enough to withhold a key from a member.
         """
-        followed = {each.id: each for each in self.circles[:1]}
+        followed = {circle.id: circle for circle in self.circles[:1]}
         replaced: set[FeedId] = set()
         for new in self.circles[1:]:
             old = followed.get(new.continues) if new.continues else None
@@ -189,8 +190,10 @@ class Access(Hidden, frozen=True):
     def unannounced(self) -> list[FeedId]:
         """Return who was removed for good, but is in no ``group/exclude-member``."""
         removed = self.rules.removed
-        others = (each.statement for each in self.records if each.statement.author not in removed)
-        return sorted(removed.difference(*(_people(each, EXCLUDE) for each in others)))
+        others = (
+            record.statement for record in self.records if record.statement.author not in removed
+        )
+        return sorted(removed.difference(*(_people(statement, EXCLUDE) for statement in others)))
 
     def served_by(self, sender: FeedId) -> list[FeedId]:
         """Return to whom somebody has to send the later keys.
@@ -215,20 +218,27 @@ class Access(Hidden, frozen=True):
 
     def is_hidden_continuation(self, circle: str) -> bool:
         """Return whether a circle is a deputy's continuation that the first key does not open."""
-        is_continuation = any(each.id == circle for each in self.circles[1:])
-        keys = (each.key_hash for each in self.records if each.statement.key == circle)
+        is_continuation = any(continuation.id == circle for continuation in self.circles[1:])
+        keys = (record.key_hash for record in self.records if record.statement.key == circle)
         return is_continuation and FIRST_KEY not in keys
 
     def _expected_in(self, circle: Circle) -> list[FeedId]:
         """Return whom a steward has invited since first writing a circle's minutes."""
-        entries = (each.statement for each in circle.minutes)
-        since = next((each.sequence for each in entries if each.author == circle.steward), inf)
-        decided = circle.ever_members.union(*(each.refused for each in self.circles))
+        entries = (entry.statement for entry in circle.minutes)
+        since = next((entry.sequence for entry in entries if entry.author == circle.steward), inf)
+        decided = circle.ever_members.union(*(any_circle.refused for any_circle in self.circles))
         return [feed for feed in self._invited_by(circle.steward, since) if feed not in decided]
 
     def _invited_by(self, author: FeedId, after: float = 0) -> list[FeedId]:
-        theirs = (each.statement for each in self.records if each.statement.author == author)
-        return [feed for each in theirs if each.sequence > after for feed in _people(each, ADD)]
+        statements = (
+            record.statement for record in self.records if record.statement.author == author
+        )
+        return [
+            feed
+            for statement in statements
+            if statement.sequence > after
+            for feed in _people(statement, ADD)
+        ]
 
 
 def record_content(content: dict[str, JsonValue], group: str) -> dict[str, JsonValue] | None:
@@ -255,15 +265,21 @@ def read_access(records: Iterable[Record]) -> Access:
     """Apply the rules to a group's records, of which only its true first message is an ``INIT``."""
     ordered = sorted(records, key=attrgetter("statement.sequence", "statement.author"))
     rules = Rules(key_ranges(ordered))
-    valid = tuple(each for each in ordered if _visibility(rules, each) is not Visibility.VOID)
-    statements = [each.statement for each in valid]
+    valid = tuple(record for record in ordered if _visibility(rules, record) is not Visibility.VOID)
+    statements = [record.statement for record in valid]
     circle = _own_circle(statements)
     if circle is None:
         return Access(rules, left=_leavers(statements), records=valid)
     rules = _with_silence(rules, circle)
-    statements = [e for e in statements if not rules.is_after_removal(e.author, e.sequence)]
+    statements = [
+        statement
+        for statement in statements
+        if not rules.is_after_removal(statement.author, statement.sequence)
+    ]
     circles = _with_continuations(circle, statements, rules)
-    continuing = {feed for each in circles[1:] for feed in each.ever_members} - rules.removed
+    continuing = {
+        feed for continuation in circles[1:] for feed in continuation.ever_members
+    } - rules.removed
     rules = replace(rules, limits={**rules.limits, **dict.fromkeys(continuing, inf)})
     rules = replace(rules, holders=_holders(circle, statements, rules))
     return Access(rules, circles, _left(circle, statements), valid)
@@ -271,12 +287,14 @@ def read_access(records: Iterable[Record]) -> Access:
 
 def superfluous(records: Sequence[Record], rules: Rules) -> list[MsgId]:
     """Return the records that can never affect access, of which anybody could write thousands."""
-    needed = {each.statement.key for each in _first_switches(records)}
+    needed = {record.statement.key for record in _first_switches(records)}
     return [
-        each.key
-        for each in map(attrgetter("statement"), records)
-        if each.key not in needed
-        and (each.type == SWITCH or rules.is_after_removal(each.author, each.sequence))
+        statement.key
+        for statement in map(attrgetter("statement"), records)
+        if statement.key not in needed
+        and (
+            statement.type == SWITCH or rules.is_after_removal(statement.author, statement.sequence)
+        )
     ]
 
 
@@ -286,16 +304,16 @@ def key_ranges(records: Iterable[Record]) -> dict[FeedId, KeyRanges]:
     A switch ends the old key even if the minutes here do not name the new one: they may be behind.
     Only the first switch under each key can count, and a feed never returns to a key.
     """
-    found: dict[FeedId, dict[str, tuple[int, float]]] = {}
-    for each in _first_switches(records):
-        new = str(each.statement.content["key"])
-        sequence = each.statement.sequence
-        ranges = found.setdefault(each.statement.author, dict(_NO_SWITCH))
-        first, last = ranges.get(each.key_hash, (0, 0))
+    ranges_by_feed: dict[FeedId, dict[str, tuple[int, float]]] = {}
+    for switch in _first_switches(records):
+        new = str(switch.statement.content["key"])
+        sequence = switch.statement.sequence
+        ranges = ranges_by_feed.setdefault(switch.statement.author, dict(_NO_SWITCH))
+        first, last = ranges.get(switch.key_hash, (0, 0))
         if last == inf and new not in ranges:
-            ranges[each.key_hash] = first, sequence
+            ranges[switch.key_hash] = first, sequence
             ranges[new] = sequence + 1, inf
-    return {**found}
+    return {**ranges_by_feed}
 
 
 def silenced(statement: Statement) -> Statement | None:
@@ -315,11 +333,11 @@ def silenced(statement: Statement) -> Statement | None:
 
 def _first_switches(records: Iterable[Record]) -> Iterable[Record]:
     """Return each feed's first switch under each key, oldest first."""
-    switches = (each for each in records if parse_switch(each.statement.content) is not None)
-    found: dict[tuple[FeedId, str], Record] = {}
-    for each in sorted(switches, key=attrgetter("statement.sequence")):
-        found.setdefault((each.statement.author, each.key_hash), each)
-    return found.values()
+    switches = (record for record in records if parse_switch(record.statement.content) is not None)
+    first_switches: dict[tuple[FeedId, str], Record] = {}
+    for switch in sorted(switches, key=attrgetter("statement.sequence")):
+        first_switches.setdefault((switch.statement.author, switch.key_hash), switch)
+    return first_switches.values()
 
 
 def _visibility(rules: Rules, record: Record) -> Visibility:
@@ -332,14 +350,21 @@ def _people(statement: Statement, kind: str) -> list[FeedId]:
 
 
 def _own_circle(statements: Sequence[Statement]) -> Circle | None:
-    creator = next((each.author for each in statements if each.type == INIT), None)
-    root = next((each for each in statements if each.author == creator and is_founding(each)), None)
+    creator = next((statement.author for statement in statements if statement.type == INIT), None)
+    root = next(
+        (
+            statement
+            for statement in statements
+            if statement.author == creator and is_founding(statement)
+        ),
+        None,
+    )
     return None if root is None else read_circle(root.key, statements)
 
 
 def _early_members(circle: Circle) -> Sequence[FeedId]:
     """Return the members when the key first changed."""
-    changes = (each.state for each in circle.minutes if "key" in each.statement.content)
+    changes = (entry.state for entry in circle.minutes if "key" in entry.statement.content)
     return next(changes, circle).members
 
 
@@ -362,11 +387,11 @@ def _with_continuations(
     """Return the own circle, each deputy's first continuation of it, and theirs in turn."""
     by_circle: defaultdict[str, list[Statement]] = defaultdict(list)
     foundings: dict[tuple[str, FeedId], Statement] = {}
-    for each in statements:
-        if isinstance(named := each.content.get("circle"), str):
-            by_circle[named].append(each)
-        if is_founding(each) and isinstance(old := each.content.get("continues"), str):
-            foundings.setdefault((old, each.author), each)
+    for statement in statements:
+        if isinstance(circle_id := statement.content.get("circle"), str):
+            by_circle[circle_id].append(statement)
+        if is_founding(statement) and isinstance(old := statement.content.get("continues"), str):
+            foundings.setdefault((old, statement.author), statement)
     circles = [own]
     for circle in circles:  # continuations are appended
         for deputy in _deputies(circle):
@@ -386,8 +411,8 @@ def _deputies(circle: Circle) -> list[FeedId]:
 
     Earlier ones count, or naming another would silence everybody whom they have admitted.
     """
-    named = dict.fromkeys(each.state.deputy for each in circle.minutes)
-    return [feed for feed in named if feed is not None]
+    deputies = dict.fromkeys(entry.state.deputy for entry in circle.minutes)
+    return [feed for feed in deputies if feed is not None]
 
 
 def _has_backing(old: Circle, new: Circle, rules: Rules) -> bool:
@@ -395,35 +420,41 @@ def _has_backing(old: Circle, new: Circle, rules: Rules) -> bool:
 
     Otherwise a removed deputy would get the next key by founding a circle alone.
     """
-    kept = old.ever_members - old.refused.difference(old.members)
+    in_good_standing = old.ever_members - old.refused.difference(old.members)
     joined = {**new.first_asked, new.founder: new.minutes[0].statement.sequence}
-    return any(feed in kept and at <= rules.limit_of(feed) for feed, at in joined.items())
+    return any(
+        feed in in_good_standing and at <= rules.limit_of(feed) for feed, at in joined.items()
+    )
 
 
 def _holders(circle: Circle, statements: Iterable[Statement], rules: Rules) -> frozenset[FeedId]:
     """Follow the invitations that are shown, beginning with the people in the minutes."""
     invited: defaultdict[FeedId, list[FeedId]] = defaultdict(list)
-    for each in statements:
-        if each.sequence <= rules.limit_of(each.author):
-            invited[each.author] += _people(each, ADD)
-    found = [*circle.ever_members, *rules.limits]
+    for statement in statements:
+        if statement.sequence <= rules.limit_of(statement.author):
+            invited[statement.author] += _people(statement, ADD)
+    holders = [*circle.ever_members, *rules.limits]
     if not rules.removed:  # the message that invited an inviter may be missing
-        found += invited
-    for feed in found:  # the invited are appended
-        found.extend(invited.pop(feed, ()))
-    return frozenset(found)
+        holders += invited
+    for feed in holders:  # the invited are appended
+        holders.extend(invited.pop(feed, ()))
+    return frozenset(holders)
 
 
 def _leavers(statements: Iterable[Statement]) -> frozenset[FeedId]:
-    return frozenset(each.author for each in statements if each.author in _people(each, EXCLUDE))
+    return frozenset(
+        statement.author
+        for statement in statements
+        if statement.author in _people(statement, EXCLUDE)
+    )
 
 
 def _left(circle: Circle, statements: Sequence[Statement]) -> frozenset[FeedId]:
     """Return who left, was removed by the minutes, or by the creator before there were any."""
     founding = circle.minutes[0].statement
     earlier = [
-        _people(each, EXCLUDE)
-        for each in statements
-        if each.author == founding.author and each.sequence < founding.sequence
+        _people(statement, EXCLUDE)
+        for statement in statements
+        if statement.author == founding.author and statement.sequence < founding.sequence
     ]
     return circle.removals.excluded.union(_leavers(statements), *earlier)

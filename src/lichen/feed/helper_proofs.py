@@ -15,7 +15,7 @@ from lichen.feed.rooms import encode_signature, is_signed, parse_signature
 
 
 def tag_of(token: str) -> str:
-    """Return what a link says of a token; empty if there is none."""
+    """Return the public key that a link carries for a token; empty if the token is empty."""
     return _key(token).id if token else ""
 
 

@@ -42,7 +42,7 @@ class Introduction(Hidden, frozen=True):
 
 
 Introductions = Mapping[FeedId, Sequence[Introduction]]
-"""Those of each person in one circle, oldest first."""
+"""Each person's introductions in one circle, oldest first."""
 
 
 def is_join_link(text: str) -> bool:
@@ -61,17 +61,17 @@ def local_host(link: str) -> str:
 
 def read_offers(statements: Iterable[Statement]) -> dict[FeedId, HostOffer]:
     """Return each author's last offer. They are in order of receipt, which nobody can backdate."""
-    found: dict[FeedId, HostOffer] = {}
-    for each in sorted(statements, key=attrgetter("received_no")):
-        match each.content:
-            case {"hosting": None} if each.author in found:
-                found[each.author] = HostOffer(None, found[each.author].link)
+    offers: dict[FeedId, HostOffer] = {}
+    for statement in sorted(statements, key=attrgetter("received_no")):
+        match statement.content:
+            case {"hosting": None} if statement.author in offers:
+                offers[statement.author] = HostOffer(None, offers[statement.author].link)
             case {"hosting": {"poster": key, "link": str(link)}} if is_feed_id(key):
                 if is_join_link(link):
-                    if each.author in found and found[each.author].poster != key:
-                        del found[each.author]
-                    found[each.author] = HostOffer(key, link)
-    return found
+                    if statement.author in offers and offers[statement.author].poster != key:
+                        del offers[statement.author]
+                    offers[statement.author] = HostOffer(key, link)
+    return offers
 
 
 def encode_introduction(host: FeedId | None, name: str) -> dict[str, JsonValue]:
@@ -81,24 +81,34 @@ def encode_introduction(host: FeedId | None, name: str) -> dict[str, JsonValue]:
 
 def read_introductions(statements: Iterable[Statement]) -> dict[FeedId, list[Introduction]]:
     """Return each author's introductions, from statements in the order of their feeds."""
-    found: dict[FeedId, list[Introduction]] = {}
-    for each in statements:
-        host = each.content.get("host", "")
-        name = each.content.get("nickname")
-        if (host is None or is_feed_id(host)) and host != each.author:
+    introductions: dict[FeedId, list[Introduction]] = {}
+    for statement in statements:
+        host = statement.content.get("host", "")
+        name = statement.content.get("nickname")
+        if (host is None or is_feed_id(host)) and host != statement.author:
             name = name if isinstance(name, str) else ""
-            found.setdefault(each.author, []).append(Introduction(host, name, each.sequence))
-    return found
+            introductions.setdefault(statement.author, []).append(
+                Introduction(host, name, statement.sequence)
+            )
+    return introductions
 
 
 def latest(circles: Iterable[Introductions]) -> dict[FeedId, Introduction]:
     """Return each person's newest introduction among those of several circles."""
-    found = ((feed, said[-1]) for each in circles for feed, said in each.items())
-    return dict(sorted(found, key=lambda pair: pair[1].sequence))
+    last_per_circle = (
+        (feed, history[-1]) for by_person in circles for feed, history in by_person.items()
+    )
+    return dict(sorted(last_per_circle, key=lambda pair: pair[1].sequence))
 
 
 def host_at(circles: Iterable[Introductions], statement: Statement) -> FeedId | None:
     """Return the host that an author had last named when they wrote a statement."""
-    said = (e for each in circles for e in each.get(statement.author, ()))
-    earlier = [each for each in said if each.sequence < statement.sequence]
+    history = (
+        introduction
+        for by_person in circles
+        for introduction in by_person.get(statement.author, ())
+    )
+    earlier = [
+        introduction for introduction in history if introduction.sequence < statement.sequence
+    ]
     return max(earlier, key=attrgetter("sequence")).host if earlier else None

@@ -124,15 +124,19 @@ def parse_secret_file(text: str | bytes) -> Identity:
         raise SecretError("this secret file is for another curve than ed25519; use another one")
     secret = _key_of(value.get("private"), 64, "private")
     identity = generate_identity(secret[:32])
-    given = value.get("public")
-    public = identity.public if given is None else _key_of(given, 32, "public")
+    public_text = value.get("public")
+    public = identity.public if public_text is None else _key_of(public_text, 32, "public")
     if identity.secret != secret or public != identity.public:
         raise SecretError(
             "this secret file is damaged: its public key does not belong to its private key; "
             "restore it from a copy"
         )
-    named = value.get("id")
-    if isinstance(named, str) and named.startswith(("@", "%", "&")) and named != identity.id:
+    claimed_id = value.get("id")
+    if (
+        isinstance(claimed_id, str)
+        and claimed_id.startswith(("@", "%", "&"))
+        and claimed_id != identity.id
+    ):
         raise SecretError(
             "this secret file is damaged: its id does not match its secret key; restore a copy"
         )
@@ -159,8 +163,8 @@ def encode_secret_file(identity: Identity) -> str:
 
 def _only_object(text: str) -> str:
     """Return the object in a text without its white space; nothing if there are several."""
-    found = _OBJECT.findall("".join(text.translate(_AS_TYPED).split()))
-    return found[0] if len(found) == text.count("{") == 1 else ""
+    objects = _OBJECT.findall("".join(text.translate(_AS_TYPED).split()))
+    return objects[0] if len(objects) == text.count("{") == 1 else ""
 
 
 def _parse_first(*readings: str) -> JsonValue:

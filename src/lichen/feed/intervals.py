@@ -25,7 +25,7 @@ def with_interval(intervals: tuple[Interval, ...], added: Interval) -> tuple[Int
 
 
 def without_interval(intervals: tuple[Interval, ...], taken: Interval) -> tuple[Interval, ...]:
-    """Return what is left of intervals without one."""
+    """Return the intervals without the numbers in ``taken``."""
     first, last = taken
     left: list[Interval] = []
     for other_first, other_last in intervals:

@@ -130,15 +130,18 @@ class LinkedCircle(Hidden, frozen=True):
 
 
 class LinkedPoster(Hidden, frozen=True):
-    """What makes the link to a circle a poster."""
+    """The further terms that a friend link has if it is a circle's poster."""
 
     until_ms: int
     doors: tuple[FeedId, ...]
-    """Who took requests when it was made."""
+    """The helpers who took requests when the poster was made."""
     tag: str
     """The key that checks later helpers; see ``helper_proofs``. Empty for a public circle."""
     id: FeedId | None = None
-    """Only from a host's site. In a room, it is the key of the link's seed."""
+    """The poster's id, if a host's site gave it.
+
+    In a room, the id is the key of the link's seed.
+    """
 
 
 class FriendLink(msgspec.Struct, frozen=True):
@@ -175,8 +178,8 @@ def parse_invite(text: str) -> Invite | Flaw:
     if short is not None and short.secret:
         return link if isinstance(link := parse_link(short.website), Flaw) else short
     words = [word.strip("*") for word in text.split() if word.strip(">*")]
-    found = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
-    best = min(found, key=_rank, default=Flaw.UNKNOWN)
+    findings = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
+    best = min(findings, key=_rank, default=Flaw.UNKNOWN)
     is_weak = _rank(best) > _rank(Flaw.FORGED)
     if is_weak and (site := find_site_link(text)):
         return site
@@ -214,10 +217,10 @@ def encode_friend_link(link: FriendLink) -> str:
 
 def parse_direct_address(text: object) -> PeerAddress | None:
     """Return the address of a room as a link or a server gives it; None if it is invalid."""
-    found = _parse_address(text) if isinstance(text, str) else None
-    found = found.room if isinstance(found, OpenRoom) else found
-    is_direct = isinstance(found, PeerAddress) and "tunnel:" not in found.address
-    return found if isinstance(found, PeerAddress) and is_direct else None
+    parsed = _parse_address(text) if isinstance(text, str) else None
+    parsed = parsed.room if isinstance(parsed, OpenRoom) else parsed
+    is_direct = isinstance(parsed, PeerAddress) and "tunnel:" not in parsed.address
+    return parsed if isinstance(parsed, PeerAddress) and is_direct else None
 
 
 def parse_alias(fields: Mapping[str, object]) -> Alias | Flaw:
@@ -274,13 +277,13 @@ def _is_host_link(word: str) -> bool:
     return _find_host_link(plain_link(word)) is not None
 
 
-def _rank(found: Invite | Flaw) -> int:
+def _rank(finding: Invite | Flaw) -> int:
     """Rank the findings in one text: a link to some website ranks below a damaged invite."""
-    if isinstance(found, Flaw):
-        return found.value + (2 if found.value <= Flaw.INCOMPLETE.value else 5)
-    if isinstance(found, WebLink):
-        return 1 if re.search(r"[?&](?:invite|token)=", found.url.lower()) else 6
-    return 2 if isinstance(found, PeerAddress) else 0
+    if isinstance(finding, Flaw):
+        return finding.value + (2 if finding.value <= Flaw.INCOMPLETE.value else 5)
+    if isinstance(finding, WebLink):
+        return 1 if re.search(r"[?&](?:invite|token)=", finding.url.lower()) else 6
+    return 2 if isinstance(finding, PeerAddress) else 0
 
 
 def _parse(text: str) -> Invite | Flaw:
@@ -356,7 +359,7 @@ def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
 
 
 def _parse_poster(fields: Mapping[str, str]) -> LinkedPoster | None:
-    helpers = tuple(each for each in fields.get("doors", "").split(",") if is_feed_id(each))
+    helpers = tuple(feed for feed in fields.get("doors", "").split(",") if is_feed_id(feed))
     until = re.fullmatch(r"[0-9]{1,13}", fields.get("until", ""))
     return (
         LinkedPoster(int(until[0]), helpers, fields.get("tag", "")) if helpers and until else None
@@ -390,11 +393,11 @@ def _split_seed(text: str) -> tuple[PeerAddress | None, str]:
     except AddressError:
         return None, ""
     usable = [
-        (part.key, found[1], found[2] or "")
+        (part.key, seeded[1], seeded[2] or "")
         for part in parts
         if part.key is not None
-        and (found := _match_seeded(encode_address(part)))
-        and (isinstance(part, NetAddress) or room_of(found[1]))
+        and (seeded := _match_seeded(encode_address(part)))
+        and (isinstance(part, NetAddress) or room_of(seeded[1]))
     ]
     if not usable:
         return None, ""

@@ -54,11 +54,11 @@ class LinkShape:
 
     def find_secret(self, link: str) -> str | None:
         """Return the secret in a plain path and query; None if they are not of this shape."""
-        if (found := self._match(link)) is None:
+        if (match := self._match(link)) is None:
             return None
-        text = found[1] if self._is_base64 else found[1].lower()
-        kept = "".join(re.findall(r"[\w-]" if self._is_base64 else r"[^\W_]", text))
-        return None if self._characters and not kept else kept[: self._characters]
+        text = match[1] if self._is_base64 else match[1].lower()
+        secret = "".join(re.findall(r"[\w-]" if self._is_base64 else r"[^\W_]", text))
+        return None if self._characters and not secret else secret[: self._characters]
 
 
 def drop_invisible(text: str) -> str:
@@ -97,24 +97,24 @@ def repair_link(path: str, query: str, shapes: Iterable[LinkShape]) -> tuple[str
 
 def repair_shared(path: str) -> str:
     """Return the path of a question or circle as it was made. A page below it is left as it is."""
-    found = _match_shared(plain_path(path))
-    return f"/{found[1].lower()}/{found[2]}" if found and len(found[2]) == _ID_CHARACTERS else path
+    match = _match_shared(plain_path(path))
+    return f"/{match[1].lower()}/{match[2]}" if match and len(match[2]) == _ID_CHARACTERS else path
 
 
 def is_shared_in_part(path: str) -> bool:
     """Return whether a path is that of a question or circle, and ends within the id."""
-    found = _match_shared(plain_path(path))
-    return found is not None and len(found[2]) < _ID_CHARACTERS
+    match = _match_shared(plain_path(path))
+    return match is not None and len(match[2]) < _ID_CHARACTERS
 
 
 def find_alias(path: str) -> str:
     """Return the name in ``/NAME`` or ``/alias/NAME``; "" for any other path."""
-    found = _match_alias(plain_path(path).lower())
-    return found[1] if found else ""
+    match = _match_alias(plain_path(path).lower())
+    return match[1] if match else ""
 
 
 def base32_readings(typed: str) -> list[str]:
     """Return what a secret may be that was typed from paper. Base32 has no 0, 1 or 8."""
     first, *rest = typed.translate(_MISREAD).split("1", ONES_MAX)
     choices = ((f"l{part}", f"i{part}") for part in rest)
-    return ["".join((first, *each)).replace("1", "l") for each in product(*choices)]
+    return ["".join((first, *parts)).replace("1", "l") for parts in product(*choices)]

@@ -151,10 +151,10 @@ def is_container(data: bytes) -> bool:
 def is_sound_only(data: bytes) -> bool:
     """Return whether a container has an audio track and no video track."""
     if data.startswith(MATROSKA):
-        found = _CODEC.findall(data, 0, 4096)
+        track_codes = _CODEC.findall(data, 0, 4096)
     else:
-        found = _HANDLER.findall(_metadata(data))
-    return {_TRACKS[each] for each in found} == {"audio"}
+        track_codes = _HANDLER.findall(_metadata(data))
+    return {_TRACKS[code] for code in track_codes} == {"audio"}
 
 
 def has_location(data: bytes) -> bool:
@@ -166,7 +166,7 @@ def has_location(data: bytes) -> bool:
 
 def _metadata(data: bytes) -> bytes:
     """Return the metadata boxes of a recording. Its samples could match any pattern by chance."""
-    found = []
+    boxes = []
     start = 0
     for _ in range(BOXES_MAX):
         size = int.from_bytes(data[start : start + 4])
@@ -174,8 +174,8 @@ def _metadata(data: bytes) -> bytes:
             size = int.from_bytes(data[start + 8 : start + 16])
         end = start + size if size >= 8 else len(data)
         if data[start + 4 : start + 8] in _METADATA_BOXES:
-            found.append(data[start:end])
+            boxes.append(data[start:end])
         if end >= len(data):
             break
         start = end
-    return b"".join(found)
+    return b"".join(boxes)

@@ -17,9 +17,9 @@ from lichen.feed.refs import is_blob_id
 from lichen.feed.statements import Statement
 
 PLACE_CHARACTERS_MAX: Final = 20
-"""A house number stands beside a name on a phone."""
+"""The length of a profile's ``place``, which stands beside a name on a phone."""
 TEXT_CHARACTERS_MAX: Final = 100
-"""The line stands below a name in a list."""
+"""The length of a profile's ``text``, which stands below a name in a list."""
 
 
 class MemberProfile(Hidden, frozen=True):
@@ -40,9 +40,9 @@ def encode_profile(profile: MemberProfile) -> dict[str, JsonValue]:
 def read_profiles(statements: Iterable[Statement]) -> dict[FeedId, MemberProfile]:
     """Return each author's last profile, from statements in the order of their feeds."""
     last = {
-        each.author: fields
-        for each in statements
-        if isinstance(fields := each.content.get("profile"), dict)
+        statement.author: fields
+        for statement in statements
+        if isinstance(fields := statement.content.get("profile"), dict)
     }
     return {
         feed: MemberProfile(

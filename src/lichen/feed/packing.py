@@ -106,10 +106,10 @@ def _unpack(packed: bytes, author: FeedId, sequence: int, previous: Previous | N
     signature, rest = _take(packed[1:], _SIGNATURE_BYTES)
     timestamp, rest = _unpack_time(flags & _TIME_BITS, rest, previous)
     content = _unpack_content(flags & _FORM_BITS, rest, _known_references(author, previous))
-    place = [b'"sequence":%d' % sequence, b'"author":"%b"' % author.encode()]
+    position_fields = [b'"sequence":%d' % sequence, b'"author":"%b"' % author.encode()]
     return _LAYOUT % (
         b"null" if previous is None else b'"%b"' % previous.key.encode(),
-        *(reversed(place) if flags & _AUTHOR_FIRST else place),
+        *(reversed(position_fields) if flags & _AUTHOR_FIRST else position_fields),
         encode_number(timestamp).encode(),
         content,
         b2a_base64(signature, newline=False),
@@ -147,8 +147,8 @@ def _pack_content(content: bytes, known: list[bytes]) -> tuple[int, bytes]:
             return form, a2b_base64(content[1 : content.index(b".")])
     keys = bytearray()
 
-    def mark(found: re.Match[bytes]) -> bytes:
-        reference = found[0]
+    def mark(match: re.Match[bytes]) -> bytes:
+        reference = match[0]
         if reference in known[: len(_REPEATS)]:
             return bytes([_REPEATS[known.index(reference)]])
         known.append(reference)
@@ -165,9 +165,9 @@ def _unpack_content(form: int, data: bytes, known: list[bytes]) -> bytes:
         raise ValueError("the form is unknown")
     marked, keys = _inflate(data)
 
-    def restore(found: re.Match[bytes]) -> bytes:
+    def restore(match: re.Match[bytes]) -> bytes:
         nonlocal keys
-        mark = found[0][0]
+        mark = match[0][0]
         if mark in _KINDS:
             key, keys = _take(keys, _KEY_BYTES)
             known.append(_KINDS[mark] % b2a_base64(key, newline=False))

@@ -37,13 +37,13 @@ def clean_pasted(text: str) -> str:
     if len(plain) > PASTED_CHARACTERS_MAX:
         return plain
     words = drop_invisible(plain).split()
-    for found in map(strip_punctuation, (plain, "".join(words), *words)):
-        if found.startswith("ssb:"):
-            return _inside_uri(found)
-        if is_link(found) or _is_address(found):
-            return found
-    if (named := _match_named(plain)) is not None:
-        return named[1]
+    for candidate in map(strip_punctuation, (plain, "".join(words), *words)):
+        if candidate.startswith("ssb:"):
+            return _inside_uri(candidate)
+        if is_link(candidate) or _is_address(candidate):
+            return candidate
+    if (shortened_id := _match_named(plain)) is not None:
+        return shortened_id[1]
     inside = extract_ref(plain)
     if inside is not None and is_link(inside):
         return inside

@@ -29,7 +29,10 @@ from lichen.feed.statements import Statement
 REQUESTS_MAX: Final = 100
 """Requests that one helper forwards to one steward for one poster."""
 SITE_REQUESTS_MAX: Final = 40
-"""Those of them from computers that were not admitted, so that a flood leaves room for phones."""
+"""Requests that a host forwards for one poster from computers that were not admitted.
+
+It is below ``REQUESTS_MAX``, so that a flood leaves room for phones.
+"""
 NOTE_CHARACTERS_MAX: Final = 200
 GRACE_MS: Final = 30 * 86_400_000
 """How long a request outlasts its poster's expiry: as long as the room keeps the link."""
@@ -49,7 +52,7 @@ class SignedRequest(Hidden, frozen=True):
     note: str
     signature: str
     was_here: bool = False
-    """They say that they were in the circle with another key. It is not signed."""
+    """The newcomer claims to have been in the circle with another key. The claim is not signed."""
     agreed_code: str = ""
     """The digits of a request that was made with an open invitation; empty with a poster."""
 
@@ -166,24 +169,42 @@ def encode_withdrawn(request: SignedRequest, circle: Circle) -> dict[str, JsonVa
 
 def encode_declined(requests: Iterable[SignedRequest], circle: Circle) -> dict[str, JsonValue]:
     """Return the steward's message to a host, whose newcomers cannot ask the steward's peer."""
-    return {"type": REQUEST, "circle": circle.id, "declined": [e.signature for e in requests]}
+    return {
+        "type": REQUEST,
+        "circle": circle.id,
+        "declined": [request.signature for request in requests],
+    }
 
 
 def declined_signatures(circle: Circle, statements: Iterable[Statement]) -> set[str]:
     """Return the signatures of the requests that a steward has reported as declined."""
     stewards = {entry.state.steward for entry in circle.minutes}
-    lists = (each.content.get("declined") for each in statements if each.author in stewards)
-    return {e for some in lists if isinstance(some, list) for e in some if isinstance(e, str)}
+    lists = (
+        statement.content.get("declined")
+        for statement in statements
+        if statement.author in stewards
+    )
+    return {
+        signature
+        for declined in lists
+        if isinstance(declined, list)
+        for signature in declined
+        if isinstance(signature, str)
+    }
 
 
 def encode_deleted(requests: Iterable[SignedRequest], circle: Circle) -> dict[str, JsonValue]:
     """Return a host's message to the steward: the keys that made these requests are deleted."""
-    return {"type": REQUEST, "circle": circle.id, "deleted": [each.feed for each in requests]}
+    return {"type": REQUEST, "circle": circle.id, "deleted": [request.feed for request in requests]}
 
 
 def deleted_keys(statements: Iterable[Statement]) -> set[tuple[FeedId, FeedId]]:
     """Return each host with every key that it says it has deleted."""
-    return {(e.author, feed) for e in statements for feed in feeds_in(e.content.get("deleted"))}
+    return {
+        (statement.author, feed)
+        for statement in statements
+        for feed in feeds_in(statement.content.get("deleted"))
+    }
 
 
 def takers(circle: Circle) -> list[FeedId]:
@@ -197,18 +218,21 @@ def count_forwarded(
 ) -> Counter[str]:
     """Return how many requests each author has sent to the present steward for a poster."""
     return Counter(
-        each.author
-        for each in statements
-        if each.content.get("poster") == poster and circle.steward in each.readers
+        statement.author
+        for statement in statements
+        if statement.content.get("poster") == poster and circle.steward in statement.readers
     )
 
 
 def count_unadmitted(circle: Circle, statements: Iterable[Statement], host: FeedId) -> int:
     """Return how many requests of strangers' computers a host has forwarded for the poster."""
     return sum(
-        str(each.content.get("feed")) not in circle.ever_members and "hosted" not in each.content
-        for each in statements
-        if each.author == host and circle.poster and each.content.get("poster") == circle.poster.id
+        str(statement.content.get("feed")) not in circle.ever_members
+        and "hosted" not in statement.content
+        for statement in statements
+        if statement.author == host
+        and circle.poster
+        and statement.content.get("poster") == circle.poster.id
     )
 
 
@@ -223,7 +247,9 @@ def full_helpers(circle: Circle, statements: Iterable[Statement]) -> set[FeedId]
 def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
     """Return whether the circle is full, or every helper that the poster leads to."""
     poster = circle.poster
-    helpers = {each for each in takers(circle) if poster and (poster.token or each in poster.doors)}
+    helpers = {
+        taker for taker in takers(circle) if poster and (poster.token or taker in poster.doors)
+    }
     are_full = bool(helpers) and helpers <= full_helpers(circle, statements)
     return are_full or len(circle.members) >= MEMBERS_MAX
 
@@ -235,30 +261,30 @@ def open_requests(
 
     A request whose key its host has deleted is among them, so that the steward can be told why.
     """
-    found: dict[FeedId, Forwarded] = {}
+    requests: dict[FeedId, Forwarded] = {}
     deleted = deleted_keys(statements)
-    for each in _counted(circle, statements, now_ms):
-        if "poster" in each.content:
-            request = parse_request(each.content["poster"], each.content)
+    for statement in _counted(circle, statements, now_ms):
+        if "poster" in statement.content:
+            request = parse_request(statement.content["poster"], statement.content)
         else:
-            request = parse_nearby_request(each.content["invitation"], each.content)
-        if request is None or _is_settled(circle, request.feed, each.content.get("after")):
+            request = parse_nearby_request(statement.content["invitation"], statement.content)
+        if request is None or _is_settled(circle, request.feed, statement.content.get("after")):
             continue
-        known = found.get(request.feed)
-        if request.agreed_code and each.content.get("withdrawn") is True:
-            found.pop(request.feed, None)
-        elif known is None or _replaces(each, known.statement, circle.steward):
-            is_deleted = (each.author, request.feed) in deleted
-            found[request.feed] = Forwarded(request, each, is_deleted)
-    return found
+        known = requests.get(request.feed)
+        if request.agreed_code and statement.content.get("withdrawn") is True:
+            requests.pop(request.feed, None)
+        elif known is None or _replaces(statement, known.statement, circle.steward):
+            is_deleted = (statement.author, request.feed) in deleted
+            requests[request.feed] = Forwarded(request, statement, is_deleted)
+    return requests
 
 
 def _forwarders(circle: Circle, poster: FeedId) -> set[FeedId]:
     """Return who may have been a helper of a poster, including members who have gone since."""
     states = [entry.state for entry in circle.minutes]
-    helpers = {each.steward for each in states}.union(circle.door_offers, circle.host_offers)
-    during = [circle, *(each for each in states if each.poster and each.poster.id == poster)]
-    return {helper for helper in helpers if any(helper in each.members for each in during)}
+    helpers = {state.steward for state in states}.union(circle.door_offers, circle.host_offers)
+    during = [circle, *(state for state in states if state.poster and state.poster.id == poster)]
+    return {helper for helper in helpers if any(helper in state.members for state in during)}
 
 
 def _counted(circle: Circle, statements: Sequence[Statement], now_ms: float) -> Iterator[Statement]:
@@ -267,22 +293,24 @@ def _counted(circle: Circle, statements: Sequence[Statement], now_ms: float) -> 
     They are each helper's first ones for each recent poster, and the steward's recent ones for open
     invitations.
     """
-    recent = (each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS)
-    helpers: dict[str, set[FeedId]] = {each: _forwarders(circle, each) for each in recent}
+    recent = (poster.id for poster in circle.posters if now_ms < poster.until_ms + GRACE_MS)
+    helpers: dict[str, set[FeedId]] = {
+        poster_id: _forwarders(circle, poster_id) for poster_id in recent
+    }
     counts: Counter[tuple[str, str, bool]] = Counter()
-    for each in sorted(statements, key=attrgetter("received_no")):
-        poster = each.content.get("poster")
-        if isinstance(poster, str) and each.author in helpers.get(poster, ()):
+    for statement in sorted(statements, key=attrgetter("received_no")):
+        poster = statement.content.get("poster")
+        if isinstance(poster, str) and statement.author in helpers.get(poster, ()):
             # After a hand-over, a helper sends the same requests again.
-            quota = each.author, poster, circle.steward in each.readers
+            quota = statement.author, poster, circle.steward in statement.readers
             counts[quota] += 1
             if counts[quota] <= REQUESTS_MAX:
-                yield each
+                yield statement
         # Only the steward who took part in the exchange knows that nobody chose the digits.
-        elif "invitation" in each.content and each.author == circle.steward:
-            is_recent = now_ms < each.claimed_ms + NEARBY_REQUEST_MS
+        elif "invitation" in statement.content and statement.author == circle.steward:
+            is_recent = now_ms < statement.claimed_ms + NEARBY_REQUEST_MS
             if is_recent:
-                yield each
+                yield statement
 
 
 def _replaces(new: Statement, old: Statement, steward: FeedId) -> bool:

@@ -52,13 +52,13 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
         return None
     text = content.get("text")
     warning = content.get("contentWarning")
-    place = parse_place(content)
+    position = parse_place(content)
     quote = content.get("quote")
     card = content.get("card")
     return PostContent(
         text if isinstance(text, str) else "",
-        place.root,
-        place.branch,
+        position.root,
+        position.branch,
         warning if isinstance(warning, str) else "",
         quote=quote if is_msg_id(quote) else None,
         subject=_parse_subject(content.get("subject")),

@@ -135,10 +135,10 @@ def parse_link(text: str) -> Link | None:
 
 def extract_ref(text: str) -> str | None:
     """Find the first reference in free text, also where it is percent- or HTML-escaped."""
-    found = _search_ref(text)
-    if found is None:
-        found = _search_ref(unquote(text).replace("&amp;", "&"))
-    return None if found is None else found.group()
+    match = _search_ref(text)
+    if match is None:
+        match = _search_ref(unquote(text).replace("&amp;", "&"))
+    return None if match is None else match.group()
 
 
 def normalize_channel(text: str) -> str | None:
@@ -171,10 +171,10 @@ def _base64_of_32(key: bytes) -> str:
 
 def _shown(text: object) -> str:
     """Quote a text for an error message, shortened: it may be hostile."""
-    shown = repr(text)
-    return shown if len(shown) <= 80 else f"{shown[:77]}..."
+    quoted = repr(text)
+    return quoted if len(quoted) <= 80 else f"{quoted[:77]}..."
 
 
 def blobs_in(text: bytes) -> list[BlobId]:
     """Return the blobs that a JSON text names anywhere."""
-    return [BlobId(found.decode()) for found in _find_blobs(text)]
+    return [BlobId(blob_id.decode()) for blob_id in _find_blobs(text)]

@@ -70,8 +70,8 @@ def revise(content: Content, revision: Content) -> Content:
     left = {name: value for name, value in content.items() if name in _KEPT}
     # Views may have indexed these mentions before the deletion arrived.
     links: list[JsonValue] = [
-        {"link": each.link}
-        for each in parse_mentions(content.get("mentions"))
-        if each.link.startswith("@")
+        {"link": mention.link}
+        for mention in parse_mentions(content.get("mentions"))
+        if mention.link.startswith("@")
     ]
     return {**left, "mentions": links} if links else left

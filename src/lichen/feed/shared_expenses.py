@@ -10,7 +10,7 @@ from lichen.feed.circles import Circle
 
 
 def sharing_circles(circle: Circle, in_group: Sequence[Circle]) -> list[Circle]:
-    """Return the circles that share their expenses with one, the original first.
+    """Return the circles that share their expenses, ``circle`` among them, the original first.
 
     ``in_group`` are all circles of its group. The order is the same on every peer.
     """

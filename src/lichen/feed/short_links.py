@@ -17,13 +17,16 @@ from lichen.feed.links import base32_readings, drop_invisible, plain_host, plain
 from lichen.feed.message import FeedId
 
 PATH = "/join/me"
-"""The room's page. It has a slash, so it is no alias."""
+"""The path of the room's page for short links. It has an inner slash, so it is no alias."""
 FEATURE = "shortLinks"
 """What ``room.metadata`` lists if the room stores links."""
 SECRET_CHARACTERS = 26
 """130 bits in base32, which has no character that a messenger reads as markup or punctuation."""
 CHECK_CHARACTERS = 2
-"""They tell a complete secret from one that was cut off and runs into the next word."""
+"""The length of the checksum after a secret.
+
+The checksum tells a complete secret from one that was cut off and runs into the next word.
+"""
 
 _NONCE = bytes(24)  # a key encrypts one text only
 _find_links = re.compile(
@@ -78,16 +81,16 @@ class SiteLink(ShortLink, frozen=True):
 def find_site_link(text: str) -> SiteLink | None:
     """Return the link of a host's poster in a text. The site corrects misread characters."""
     # Word by word first: without "https://", a word before the link would become part of its name.
-    for each in (*text.split(), text):
-        if found := _find_site_link(plain_link(each).lower()):
-            return SiteLink(f"https://{plain_host(found[1])}", found[2].replace("-", ""))
+    for candidate in (*text.split(), text):
+        if match := _find_site_link(plain_link(candidate).lower()):
+            return SiteLink(f"https://{plain_host(match[1])}", match[2].replace("-", ""))
     return None
 
 
 def parse_site_name(text: str) -> SiteLink | None:
     """Return the site that a text names, if it is a host name and nothing else."""
-    found = _match_site_name(drop_invisible(text).strip().lower())
-    return SiteLink(f"https://{plain_host(found[1])}", "") if found else None
+    match = _match_site_name(drop_invisible(text).strip().lower())
+    return SiteLink(f"https://{plain_host(match[1])}", "") if match else None
 
 
 def box_link(full: str) -> tuple[str, str]:
@@ -102,12 +105,12 @@ def find_short_link(text: str) -> ShortLink | None:
     damaged = None
     if "://" not in text:  # as it is typed from a poster
         text = f"https://{text}"
-    for found in _find_links(_drop_breaks("", drop_invisible(text))):
-        website = found[1].lower() + plain_host(found[2])
-        typed = _match_secret(plain_link(found[3]).lower())
-        for each in base32_readings(typed[1]) if typed else ():
-            secret = each[:SECRET_CHARACTERS]
-            if each == secret + _check_of(secret):
+    for match in _find_links(_drop_breaks("", drop_invisible(text))):
+        website = match[1].lower() + plain_host(match[2])
+        typed = _match_secret(plain_link(match[3]).lower())
+        for reading in base32_readings(typed[1]) if typed else ():
+            secret = reading[:SECRET_CHARACTERS]
+            if reading == secret + _check_of(secret):
                 return ShortLink(website, secret)
         # An alias or an invite may be followed by words that only look like the path.
         if PATH in text.lower() or typed:
@@ -128,7 +131,7 @@ def code_of(inviter: FeedId, newcomer: FeedId, inviters_nonce: str, newcomers_no
 
 def parse_code(text: str) -> str:
     """Return a code as it is shown, from digits of any script with anything between them."""
-    digits = "".join(str(int(each)) for each in text if each.isdecimal())
+    digits = "".join(str(int(char)) for char in text if char.isdecimal())
     return f"{digits[:3]}-{digits[3:]}"
 
 

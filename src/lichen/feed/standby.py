@@ -22,7 +22,7 @@ def standby_link(circle: Circle, host: FeedId) -> str:
     """Return the page to join at a standby's site, or "" if none has offered one."""
     offers = (circle.hosts.get(feed) for feed in standbys_for(circle, host))
     # Up to 0.3.0, an offer that was made before any poster had no secret.
-    return next((each.link for each in offers if each and not each.link.endswith("/none")), "")
+    return next((offer.link for offer in offers if offer and not offer.link.endswith("/none")), "")
 
 
 def is_on_one_computer(circle: Circle) -> bool:

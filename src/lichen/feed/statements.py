@@ -41,8 +41,8 @@ def readers_of(content: Mapping[str, JsonValue], author: FeedId, group: str | No
     """
     if group is not None:
         return group
-    named = read_recps(content.get("recps"))
-    return " ".join(sorted({author, *named})) if all(map(is_feed_id, named)) else None
+    recipients = read_recps(content.get("recps"))
+    return " ".join(sorted({author, *recipients})) if all(map(is_feed_id, recipients)) else None
 
 
 def group_of_readers(readers: str) -> str | None:

@@ -66,8 +66,8 @@ def parse_uri(text: str) -> KeyUri | AddressUri | ActionUri:
         raise RefError("an SSB URI starts with ssb:")
     path, _, query = text[4:].partition("?")
     path = path.removeprefix("//")
-    mark = "/" if "/" in path else ":"
-    parts = path.split(mark)
+    separator = "/" if "/" in path else ":"
+    parts = path.split(separator)
     if parts == ["experimental"]:
         parameters = _read_query(query)
         if not parameters.get("action"):
@@ -116,8 +116,8 @@ def encode_uri(uri: KeyUri | AddressUri | ActionUri) -> str:
 def _parse_key_uri(parts: list[str]) -> KeyUri:
     if len(parts) not in (3, 4):
         raise RefError("an SSB URI has the form ssb:TYPE/FORMAT/DATA")
-    kind, word, *data = parts
-    format_name = _OLD_FORMATS.get((kind, word), word)
+    kind, written_format, *data = parts
+    format_name = _OLD_FORMATS.get((kind, written_format), written_format)
     if format_name not in _FORMATS.get(kind, ()):
         raise RefError("this type and format of SSB URI are not supported")
     key = _parse_key(data[0])

@@ -66,14 +66,14 @@ class ValueCutter:
         start = 0  # start of the open object, or end of the last one
         scanned = len(data)
         for token in _find_tokens(data, self._scanned):
-            mark = token.group()
-            if mark == b"{":
+            token_text = token.group()
+            if token_text == b"{":
                 if self._depth and _is_next(data, start, token.start()):
                     self._depth = 0
                 if not self._depth:
                     start = self._take(data, start, token.start())
                 self._depth += 1
-            elif mark == b"}":
+            elif token_text == b"}":
                 self._depth = max(0, self._depth - 1)
                 if not self._depth:
                     start = self._take(data, start, token.end())
@@ -91,30 +91,30 @@ class ValueCutter:
 
     def _take(self, data: bytes, start: int, end: int) -> int:
         """Add the text between two offsets as a line, unless it is empty; return the end."""
-        found = data[start:end]
-        value = found.strip(_BETWEEN)
+        text = data[start:end]
+        value = text.strip(_BETWEEN)
         if value:
-            before = found.index(value)
-            self._numbers.append(self._line + found.count(b"\n", 0, before))
+            before = text.index(value)
+            self._numbers.append(self._line + text.count(b"\n", 0, before))
             self._lines.append(_in_one_line(value))
-        self._line += found.count(b"\n")
+        self._line += text.count(b"\n")
         return end
 
     def _find_again(self, data: bytes) -> bytes:
         """Skip the rest of an unterminated object."""
-        place = data.find(b"\n{")
-        self._is_lost = place < 0
-        kept = len(data) - 1 if place < 0 else place
-        self._line += data.count(b"\n", 0, kept)
-        return data[kept:]
+        next_object_at = data.find(b"\n{")
+        self._is_lost = next_object_at < 0
+        resume_at = len(data) - 1 if next_object_at < 0 else next_object_at
+        self._line += data.count(b"\n", 0, resume_at)
+        return data[resume_at:]
 
 
-def _is_next(data: bytes, start: int, place: int) -> bool:
+def _is_next(data: bytes, start: int, brace_at: int) -> bool:
     """Return whether a brace begins the next object although the open one has no end.
 
     If the open object is indented, an unindented brace is outside it.
     """
-    return data[place - 1 : place] == b"\n" and _match_indented(data, start) is not None
+    return data[brace_at - 1 : brace_at] == b"\n" and _match_indented(data, start) is not None
 
 
 def _in_one_line(value: bytes) -> bytes:

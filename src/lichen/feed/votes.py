@@ -17,7 +17,7 @@ class Vote(msgspec.Struct, frozen=True):
 
 
 def parse_vote(content: JsonValue) -> Vote | None:
-    """Parse a vote."""
+    """Parse a vote; None for any other content, or if its link is invalid."""
     if not isinstance(content, dict) or content.get("type") != VOTE:
         return None
     vote = content.get("vote")

@@ -64,12 +64,16 @@ def _surplus_files(peer: Peer, content: dict[str, JsonValue], excess: int) -> in
     if not isinstance(text, str) or not isinstance(mentions, list):
         return 0
     others = [
-        each for each in mentions if not (isinstance(each, dict) and is_blob_id(each.get("link")))
+        mention
+        for mention in mentions
+        if not (isinstance(mention, dict) and is_blob_id(mention.get("link")))
     ]
     files_count = len(mentions) - len(others)
-    words = _FILE_LINK.sub("", text)
-    files_size = excess - excess_of(peer, {**content, "text": words, "mentions": others})
-    if files_size <= max(len(words), excess):
+    text_without_files = _FILE_LINK.sub("", text)
+    files_size = excess - excess_of(
+        peer, {**content, "text": text_without_files, "mentions": others}
+    )
+    if files_size <= max(len(text_without_files), excess):
         return 0
     return math.ceil(excess * files_count / files_size)
 

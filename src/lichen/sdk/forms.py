@@ -46,8 +46,8 @@ def _parse_part[Id](visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
     try:
         return parse(visit.path[part])
     except ValueError as error:
-        words = visit.words.gettext("This address is incomplete or mistyped.")
-        raise ApiError("not-found", words) from error
+        message = visit.words.gettext("This address is incomplete or mistyped.")
+        raise ApiError("not-found", message) from error
 
 
 def query_number(visit: Visit, name: str) -> int | None:

@@ -35,7 +35,7 @@ class AmbiguousNamesError(ApiError):
     """
 
     def __init__(self, open_names: Collection[Named], hint: Phrase | None = None) -> None:
-        names = ", ".join(f"@{each.name}" for each in open_names)
+        names = ", ".join(f"@{ambiguous.name}" for ambiguous in open_names)
         super().__init__(
             "usage",
             N_("Several people match {names}, so nothing was published.", names=names),
@@ -47,7 +47,9 @@ class AmbiguousNamesError(ApiError):
     def details(self) -> bytes:
         """Return the phrases and the candidates as JSON text."""
         phrases = orjson.loads(super().details)
-        return orjson.dumps({**phrases, "people": [each.to_json() for each in self.open_names]})
+        return orjson.dumps(
+            {**phrases, "people": [ambiguous.to_json() for ambiguous in self.open_names]}
+        )
 
 
 def parse_choices(given: JsonValue) -> dict[str, FeedId | None]:
@@ -77,7 +79,7 @@ def choices_in(form: Mapping[str, str]) -> dict[str, FeedId | None]:
 
 def check_choices(choices: Choices, resolved: Resolved) -> None:
     """Raise ApiError if a choice is for a name that is not in the text, such as a mistyped one."""
-    written = {name_key(each.name) for each in resolved.named}
+    written = {name_key(mention.name) for mention in resolved.named}
     for name in choices:
         if name_key(name) not in written:
             raise ApiError(
@@ -110,13 +112,13 @@ async def link_text(peer: Peer, text: str, options: Options | Request[Any]) -> L
     ``options`` is a request with the members ``people`` and ``dryRun``, or a mapping of these.
     Raises ``AmbiguousNamesError`` if a name matches several people, except in a dry run.
     """
-    given: Options = options if isinstance(options, Mapping) else msgspec.to_builtins(options)
-    choices = parse_choices(given.get("people"))
-    said = await resolve_names(peer, text, choices)
-    check_choices(choices, said)
-    if said.open_names and not given.get("dryRun"):
-        raise AmbiguousNamesError(said.open_names)
-    return LinkedText(said, await asyncio.to_thread(_mentions, peer, said.text))
+    fields: Options = options if isinstance(options, Mapping) else msgspec.to_builtins(options)
+    choices = parse_choices(fields.get("people"))
+    resolved = await resolve_names(peer, text, choices)
+    check_choices(choices, resolved)
+    if resolved.open_names and not fields.get("dryRun"):
+        raise AmbiguousNamesError(resolved.open_names)
+    return LinkedText(resolved, await asyncio.to_thread(_mentions, peer, resolved.text))
 
 
 async def resolve_names(peer: Peer, text: str, choices: Choices) -> Resolved:
@@ -127,13 +129,17 @@ async def resolve_names(peer: Peer, text: str, choices: Choices) -> Resolved:
     )
     return Resolved(
         "".join(piece.text for piece in pieces),
-        tuple({name_key(each.name): each for piece in pieces for each in piece.named}.values()),
+        tuple(
+            {
+                name_key(mention.name): mention for piece in pieces for mention in piece.named
+            }.values()
+        ),
         tuple(dict.fromkeys(name for piece in pieces for name in piece.unknown)),
     )
 
 
 def _mentions(peer: Peer, text: str) -> list[JsonValue]:
     pieces = list(readable_pieces(text))
-    found = [each for piece in pieces for each in linked_in(piece)]
-    found += [each for piece in pieces for each in file_mentions(peer.blobs, piece)]
-    return list({str(each): each for each in found}.values())
+    mentions = [mention for piece in pieces for mention in linked_in(piece)]
+    mentions += [mention for piece in pieces for mention in file_mentions(peer.blobs, piece)]
+    return list({str(mention): mention for mention in mentions}.values())

@@ -25,8 +25,8 @@ async def home_parts(visit: Visit) -> list[Shown]:
 
 async def agenda_of(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the items of each app's ``agenda`` for a circle, the earliest first."""
-    found = await collect(visit, lambda app: app.agenda, circle)
-    return sorted((item for items in found for item in items), key=lambda item: item.start_ms)
+    agendas = await collect(visit, lambda app: app.agenda, circle)
+    return sorted((item for items in agendas for item in items), key=lambda item: item.start_ms)
 
 
 async def collect[Part](
@@ -45,7 +45,7 @@ async def collect[Part](
             raise
         except Exception:
             log.exception("app-part-failed", app=app.name)
-    return [each for each in parts if each is not None]
+    return [part for part in parts if part is not None]
 
 
 def faces_in(parts: Iterable[Shown]) -> Iterator[FeedId]:

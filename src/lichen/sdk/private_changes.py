@@ -40,26 +40,28 @@ async def edit_private(
         if post.is_deleted:
             raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
         if post.group and is_msg_id(card := post.content.get("card")):
-            words = N_("This message only announces something, so it cannot be edited.")
-            raise ApiError("refused", words, N_("Change what it announces: {id}", id=card))
+            reason = N_("This message only announces something, so it cannot be edited.")
+            raise ApiError("refused", reason, N_("Change what it announces: {id}", id=card))
         group = peer.groups.get(post.group) if post.group else None
         readers = group.readers if group else post.recps
-        said = await asyncio.to_thread(
+        resolved = await asyncio.to_thread(
             resolve, peer, peer.id, text, choices, readers, is_private=True
         )
-        check_choices(choices or {}, said)
-        if said.open_names and not dry_run:
+        check_choices(choices or {}, resolved)
+        if resolved.open_names and not dry_run:
             hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-            raise AmbiguousNamesError(said.open_names, hint)
-        content: Content = {"type": EDIT, "original": key, "text": said.text}
-        files = await asyncio.to_thread(file_mentions, peer.blobs, said.text, is_chat=True)
-        if mentions := [*linked_in(said.text), *files]:
+            raise AmbiguousNamesError(resolved.open_names, hint)
+        content: Content = {"type": EDIT, "original": key, "text": resolved.text}
+        files = await asyncio.to_thread(file_mentions, peer.blobs, resolved.text, is_chat=True)
+        if mentions := [*linked_in(resolved.text), *files]:
             content["mentions"] = mentions
-        result = await _publish(peer, post, content, said.text == post.content.get("text"), dry_run)
+        result = await _publish(
+            peer, post, content, resolved.text == post.content.get("text"), dry_run
+        )
     if result.message:
-        share_files(peer.blobs, said.text, is_chat=True)
-    elif not result.already and (said.named or said.unknown):
-        people, unknown = describe_names(said)
+        share_files(peer.blobs, resolved.text, is_chat=True)
+    elif not result.already and (resolved.named or resolved.unknown):
+        people, unknown = describe_names(resolved)
         return replace(result, people=people, unknown=unknown)
     return result
 
@@ -84,8 +86,10 @@ async def react_privately(
         message = await _find(peer, key)
         if message.is_deleted and expression is not None:
             raise ApiError("refused", N_("This message was deleted."))
-        given = peer.private.reactions([key]).get(key, {})
-        current = next((each for each, people in given.items() if peer.id in people), None)
+        reactions = peer.private.reactions([key]).get(key, {})
+        current = next(
+            (reaction for reaction, people in reactions.items() if peer.id in people), None
+        )
         wanted = None if expression is None else plain_expression(expression)
         content = encode_vote(Vote(key, int(expression is not None), expression or ""))
         return await _publish(peer, message, content, current == wanted, dry_run)
@@ -93,14 +97,14 @@ async def react_privately(
 
 def with_details(peer: Peer, posts: Sequence[DecryptedPost]) -> list[DecryptedPost]:
     """Return private posts with their ``reactions`` and ``delivery``. Call it in a thread."""
-    reactions = peer.private.reactions(each.key for each in posts)
+    reactions = peer.private.reactions(post.key for post in posts)
     return [
         replace(
-            each,
-            reactions=reactions.get(each.key),
-            delivery=peer.delivery(each.key) if each.author == peer.id else None,
+            post,
+            reactions=reactions.get(post.key),
+            delivery=peer.delivery(post.key) if post.author == peer.id else None,
         )
-        for each in posts
+        for post in posts
     ]
 
 
@@ -108,10 +112,10 @@ def check_expression(expression: str) -> None:
     """Raise ApiError unless a text can be the expression of a reaction."""
     if clean_expression(expression) != expression:
         most = EXPRESSION_CHARACTERS_MAX
-        words = N_(
+        reason = N_(
             "An expression must be a word or a symbol of at most {most} characters.", most=most
         )
-        raise ApiError("usage", words)
+        raise ApiError("usage", reason)
 
 
 async def _find(peer: Peer, key: MsgId) -> Opened:

@@ -209,8 +209,10 @@ class _Network:
             web = await self.opened.enter_async_context(open_web(service, 0))
             self._services.append(service)
             running.append(RunningPeer(self, service, web))
-        for one, other in permutations(self._services, 2):
-            await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+        for follower, followed in permutations(self._services, 2):
+            await follower.publish(
+                [{"type": "contact", "contact": followed.keyring.id, "following": True}]
+            )
         for service in self._services:
             await self.reconnect(service)
         return running
@@ -226,8 +228,8 @@ class _Network:
             raise RuntimeError("this peer is already offline")
         self._online.remove(service)
         for other in self._online:
-            for one, two in (service, other), (other, service):
-                one.shell.deliver(PeerDismissed(two.keyring.id))
+            for side, other_side in (service, other), (other, service):
+                side.shell.deliver(PeerDismissed(other_side.keyring.id))
 
     async def _synced(self) -> None:
         for service in self._services:  # otherwise new contacts count only after a moment
@@ -270,10 +272,10 @@ async def _timeout(awaited: Callable[[], str]) -> AsyncIterator[None]:
         raise TimeoutError(f"waited {TIMEOUT_S:g} s for {awaited()}") from error
 
 
-def _is_blocked(one: Service, other: Service) -> bool:
+def _is_blocked(service: Service, other: Service) -> bool:
     return BLOCKS in (
-        one.context.relation(other.keyring.id),
-        other.context.relation(one.keyring.id),
+        service.context.relation(other.keyring.id),
+        other.context.relation(service.keyring.id),
     )
 
 
@@ -283,7 +285,7 @@ def _lacks(reader: Service, holder: Service, author: Service) -> bool:
     return (
         reader.store.log.received(feed) < holder.store.log.received(feed)
         and not reader.store.log.is_forked(feed)
-        and all(each.peer_for("").replicates(feed) for each in (reader, holder))
+        and all(service.peer_for("").replicates(feed) for service in (reader, holder))
         and not any(_is_blocked(*pair) for pair in permutations({reader, holder, author}, 2))
     )
 

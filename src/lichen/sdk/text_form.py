@@ -61,19 +61,23 @@ class TextForm(msgspec.Struct, frozen=True):
 
     def drafts(self) -> dict[str, FormState]:
         """Return the drafts by form id, the most recently saved first."""
-        found: dict[str, FormState] = {}
-        for key, kept in self.visit.peer.drafts.all().items():
+        forms: dict[str, FormState] = {}
+        for key, draft in self.visit.peer.drafts.all().items():
             if key.startswith(f"form {self.purpose} ") and not key.endswith(f" {_WRITER}"):
-                word, name = key.split(" ")[2:]
-                empty = FormState(self.purpose, word, dict.fromkeys(self.blank, ""), kept.saved_ms)
-                found.setdefault(word, empty).fields[name] = kept.text
-        return found
+                form_id, name = key.split(" ")[2:]
+                empty = FormState(
+                    self.purpose, form_id, dict.fromkeys(self.blank, ""), draft.saved_ms
+                )
+                forms.setdefault(form_id, empty).fields[name] = draft.text
+        return forms
 
     def open(self) -> FormState:
         """Return the draft named by ``?draft``, or else the newest; with ``?anew`` a blank form."""
         drafts = {} if "anew" in self.visit.query else self.drafts()
-        word = self.visit.query.get("draft") or next(iter(drafts), "")
-        return drafts.get(word) or FormState(self.purpose, secrets.token_hex(8), dict(self.blank))
+        form_id = self.visit.query.get("draft") or next(iter(drafts), "")
+        return drafts.get(form_id) or FormState(
+            self.purpose, secrets.token_hex(8), dict(self.blank)
+        )
 
     def save(self) -> Sent:
         """Save the draft that a page sends while the user types. Raises ``StoreError``."""
@@ -95,7 +99,7 @@ class TextForm(msgspec.Struct, frozen=True):
         """
         typed = self._submitted()
         act = self.visit.form.get("act")
-        said = failure = None
+        resolved = failure = None
         try:
             if act != "discard":
                 written = await attach_files(self.visit, is_private=self.is_private)
@@ -103,12 +107,14 @@ class TextForm(msgspec.Struct, frozen=True):
                 typed = msgspec.structs.replace(typed, revealed=revealed)
                 typed.fields["text"] = text
                 choices = choices_in(self.visit.form)
-                said = await resolve_names(self.visit.peer, text, choices)
-                is_asked = said.open_names or not all(each.is_meant for each in revealed)
-                if act != "publish" or written.has_new or is_asked:
+                resolved = await resolve_names(self.visit.peer, text, choices)
+                has_question = resolved.open_names or not all(
+                    private_name.is_meant for private_name in revealed
+                )
+                if act != "publish" or written.has_new or has_question:
                     self._save(typed.word, typed.fields)
-                    return msgspec.structs.replace(typed, said=said)
-                people = {each.name: each.feed for each in said.named}
+                    return msgspec.structs.replace(typed, said=resolved)
+                people = {mention.name: mention.feed for mention in resolved.named}
                 back = await publish({**typed.fields, "people": {**people}})
         except StoreError as error:
             failure = from_store_error(error)
@@ -119,17 +125,17 @@ class TextForm(msgspec.Struct, frozen=True):
         else:
             self.drop(typed.word)
             return Moved(back)
-        return msgspec.structs.replace(typed, said=said, fault=failure)
+        return msgspec.structs.replace(typed, said=resolved, fault=failure)
 
     async def shown(self, typed: FormState) -> dict[str, object]:
         """Return the data for the template."""
-        named = typed.said.named if typed.said else ()
+        mentions = typed.said.named if typed.said else ()
         bearers = bearers_of(typed.revealed)
-        people = bearers.union(fit.feed for each in named for fit in each.fits)
+        people = bearers.union(fit.feed for mention in mentions for fit in mention.fits)
         return {
             "typed": typed,
             "is_private": self.is_private,
-            "others": [each for word, each in self.drafts().items() if word != typed.word],
+            "others": [draft for form_id, draft in self.drafts().items() if form_id != typed.word],
             "faces": await self.visit.peer.faces(
                 people, is_private=self.is_private or bool(bearers)
             ),
@@ -141,7 +147,9 @@ class TextForm(msgspec.Struct, frozen=True):
         peer = self.visit.peer
         await peer.folded()
         form = self.visit.form
-        waive_names(["text", *(name for name, was in self.blank.items() if form.get(name) == was)])
+        waive_names(
+            ["text", *(name for name, initial in self.blank.items() if form.get(name) == initial)]
+        )
         return await asyncio.to_thread(review_names, peer, peer.id, text, form, self.blank["text"])
 
     def _submitted(self) -> FormState:
@@ -151,13 +159,13 @@ class TextForm(msgspec.Struct, frozen=True):
         for key, saved in self.visit.peer.drafts.all().items():
             if saved.text == writer and key.startswith(f"form {self.purpose} "):
                 return FormState(self.purpose, key.split(" ")[2], fields)
-        word = form.get("draft", "").rpartition(" ")[2]
-        kept = self.drafts().get(word)
+        form_id = form.get("draft", "").rpartition(" ")[2]
+        draft = self.drafts().get(form_id)
         # Another window or device may have saved this draft in the meantime.
-        is_taken = kept and kept.fields != fields and form.get("was", kept.was) != kept.was
-        if is_taken or not _is_word(word):
-            word = secrets.token_hex(8)
-        return FormState(self.purpose, word, fields)
+        is_taken = draft and draft.fields != fields and form.get("was", draft.was) != draft.was
+        if is_taken or not _is_word(form_id):
+            form_id = secrets.token_hex(8)
+        return FormState(self.purpose, form_id, fields)
 
     def _writer(self) -> str:
         form = self.visit.form
@@ -167,11 +175,11 @@ class TextForm(msgspec.Struct, frozen=True):
             else ""
         )
 
-    def _save(self, word: str, fields: Mapping[str, str]) -> None:
+    def _save(self, form_id: str, fields: Mapping[str, str]) -> None:
         if self.is_private:
             return
         drafts = self.visit.peer.drafts
         now_ms = self.visit.now * 1000
         for name, value in {**fields, _WRITER: self._writer()}.items():
             text = "" if fields == self.blank else value
-            drafts.save(f"form {self.purpose} {word} {name}", text, now_ms)
+            drafts.save(f"form {self.purpose} {form_id} {name}", text, now_ms)

@@ -55,8 +55,8 @@ def syncing_service(path: Path) -> str:
     home = Path(os.path.expanduser("~"))  # noqa: PTH111 (never raises)
     for folder in (real, *real.parents):
         # These never raise, unlike the methods of Path.
-        for mark, service in _SYNCED_MARKS.items():
-            if os.path.lexists(folder / mark):
+        for marker_name, service in _SYNCED_MARKS.items():
+            if os.path.lexists(folder / marker_name):
                 return service
         for service, pattern in _SYNCED_NAMES.items():
             if folder != home and re.fullmatch(pattern, folder.name.casefold()):
@@ -78,9 +78,9 @@ def file_system(path: Path) -> str:
             real = android.TERMUX_FOLDER
         folders = {real, *real.parents}
         # Of two mounts at one place, the later one is visible.
-        around = [each for each in reversed(_mounts()) if each.point in folders]
+        around = [mount for mount in reversed(_mounts()) if mount.point in folders]
         if around:
-            return max(around, key=lambda each: len(each.point.parts)).kind
+            return max(around, key=lambda mount: len(mount.point.parts)).kind
     return ""
 
 
@@ -119,8 +119,8 @@ def find_drives(*, is_writable: bool = False) -> list[Path]:
         mounts = _mounts()
     except OSError:
         return []
-    usable = (each for each in mounts if each.is_writable or not is_writable)
-    return sorted({each.point for each in usable if _is_added(each)})
+    usable = (mount for mount in mounts if mount.is_writable or not is_writable)
+    return sorted({mount.point for mount in usable if _is_added(mount)})
 
 
 def _is_added(mount: Mount) -> bool:
@@ -132,13 +132,16 @@ def _is_added(mount: Mount) -> bool:
 def _mounts() -> list[Mount]:
     if sys.platform in {"linux", "android"}:  # psutil would add a megabyte to every running peer
         rows = (
-            [unescape_mount_field(word) for word in line.split(b" ")[1:4]]
+            [unescape_mount_field(field) for field in line.split(b" ")[1:4]]
             for line in MOUNTS.read_bytes().splitlines()
         )
     else:
         import psutil  # noqa: PLC0415 (slow)
 
-        rows = ([each.mountpoint, each.fstype, each.opts] for each in psutil.disk_partitions(True))
+        rows = (
+            [partition.mountpoint, partition.fstype, partition.opts]
+            for partition in psutil.disk_partitions(True)
+        )
     return [
         Mount(Path(point), kind.lower(), not {"ro", "readonly"} & set(options.split(",")))
         for point, kind, options in rows

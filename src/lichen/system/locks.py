@@ -39,12 +39,14 @@ if sys.platform == "win32":
             yield
 
     def _lock(descriptor: int, kind: int) -> None:
-        place = pywintypes.OVERLAPPED()
+        region = pywintypes.OVERLAPPED()
         handle = msvcrt.get_osfhandle(descriptor)
-        place.Offset = _LOCKED_BYTE
+        region.Offset = _LOCKED_BYTE
         try:
             with os_errors():
-                win32file.LockFileEx(handle, kind | win32con.LOCKFILE_FAIL_IMMEDIATELY, 1, 0, place)
+                win32file.LockFileEx(
+                    handle, kind | win32con.LOCKFILE_FAIL_IMMEDIATELY, 1, 0, region
+                )
         except OSError as error:
             if error.winerror == _LOCK_VIOLATION:
                 raise BlockingIOError(errno.EAGAIN, error.strerror) from error

@@ -34,8 +34,8 @@ if sys.platform == "win32":
     def is_own(path: Path) -> bool:
         """Return whether a file or folder belongs to this user."""
         owner = _read(path, security.OWNER_SECURITY_INFORMATION).GetSecurityDescriptorOwner()
-        ours = {user_id(), _ADMINISTRATORS}  # an elevated program creates files for that group
-        is_ours = owner is not None and security.ConvertSidToStringSid(owner) in ours
+        own_ids = {user_id(), _ADMINISTRATORS}  # an elevated program creates files for that group
+        is_ours = owner is not None and security.ConvertSidToStringSid(owner) in own_ids
         return is_ours or not supports_permissions(path)
 
     def is_exposed(path: Path) -> bool:

@@ -69,7 +69,7 @@ class ProcessGroup:
         with suppress(psutil.Error):  # one has just exited
             first = psutil.Process(self.process.pid)
             members = (first, *first.children(recursive=True))
-            if any(each.memory_info().rss > bytes_max for each in members):
+            if any(member.memory_info().rss > bytes_max for member in members):
                 self.kill()
         asyncio.get_running_loop().call_later(POLL_S, self._poll_memory, bytes_max)
 

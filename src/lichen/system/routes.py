@@ -34,14 +34,16 @@ def read_gateways(is_ipv6: bool) -> list[str]:
 
 def parse_linux(table: str) -> list[str]:
     """Return the default gateways in one of Linux's two tables, the preferred one first."""
-    found = []
+    gateways = []
     for row in map(str.split, table.splitlines()):
         if len(row) == 11 and row[1] == row[7] == "0" * 8 != row[2]:
-            found.append((int(row[6]), socket.inet_ntoa(struct.pack("=I", int(row[2], 16)))))
+            gateways.append((int(row[6]), socket.inet_ntoa(struct.pack("=I", int(row[2], 16)))))
         elif len(row) == 10 and row[1] == "00" and (number := int(row[4], 16)):
             host = IPv6Address(number)
-            found.append((int(row[5], 16), f"{host}%{row[9]}" if host.is_link_local else str(host)))
-    return [host for _metric, host in sorted(found)]
+            gateways.append(
+                (int(row[5], 16), f"{host}%{row[9]}" if host.is_link_local else str(host))
+            )
+    return [host for _metric, host in sorted(gateways)]
 
 
 def parse_netstat(printed: str) -> list[str]:
@@ -71,8 +73,8 @@ def parse_arp(table: str, host: str, interface: str) -> str:
     for line in table.lower().splitlines():
         cells = {cell.strip("()") for cell in line.split()}
         is_complete = "0x0" not in cells  # Linux keeps the old address of a host that is silent
-        if {host, interface.lower()} <= cells and is_complete and (found := _find_hardware(line)):
-            return ":".join(part.zfill(2) for part in found[0].split(":"))
+        if {host, interface.lower()} <= cells and is_complete and (match := _find_hardware(line)):
+            return ":".join(part.zfill(2) for part in match[0].split(":"))
     return ""
 
 

@@ -60,10 +60,10 @@ def with_input(line: str, text: str, *, is_printable: bool) -> str:
         return f"$OutputEncoding = [Text.UTF8Encoding]::new(); {quoted} | {line}"
     if not is_printable:
         return f"printf %s {quote_escaped(text)} | {line}"
-    word = WORD
-    while word in text.split("\n"):
-        word += "_"
-    return f"{line} <<'{word}'\n{text}\n{word}"
+    delimiter = WORD
+    while delimiter in text.split("\n"):
+        delimiter += "_"
+    return f"{line} <<'{delimiter}'\n{text}\n{delimiter}"
 
 
 def _verbatim(text: str) -> str:

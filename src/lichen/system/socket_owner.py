@@ -19,7 +19,10 @@ from lichen.system import android
 TABLES = Path("/proc/net")
 ROOT = 0
 LOOKS = 2
-"""A line may be missed in a table that changes while it is read, but hardly twice."""
+"""How often the tables are searched for a connection.
+
+A line may be missed in a table that changes while it is read, but hardly twice.
+"""
 
 End = tuple[str, int]
 """An IPv4 address and a port."""
@@ -67,5 +70,5 @@ def _read_lines(table: Path) -> Iterator[str]:
 
 def _encode(address: bytes, port: int) -> str:
     """Format an address and a port as the tables do, the address as native integers."""
-    words = "".join(f"{number:08X}" for (number,) in struct.iter_unpack("=I", address))
-    return f"{words}:{port:04X}"
+    address_hex = "".join(f"{number:08X}" for (number,) in struct.iter_unpack("=I", address))
+    return f"{address_hex}:{port:04X}"

@@ -16,7 +16,7 @@ from lichen.system.permissions import user_id
 
 HAS_UNIX_SOCKETS = sys.platform != "win32"
 PORT_TAKEN = frozenset({errno.EADDRINUSE, errno.EACCES})
-"""The second is Windows' error for a port that is reserved, or bound exclusively."""
+"""The errors of a port in use. Windows gives ``EACCES`` if it is reserved, or bound exclusively."""
 RETRY_PAUSE_S = 0.01
 _NO_ROUTE = frozenset(
     {errno.ENETUNREACH, errno.EHOSTUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT}

@@ -4,7 +4,7 @@ import socket
 import sys
 
 _LINUX = {"TCP_NOTSENT_LOWAT": 25}
-"""What a Python lacks if it was built for old versions of Linux, as conda's is."""
+"""The options that a Python lacks if it was built for old versions of Linux, as conda's is."""
 
 
 def tcp_option(name: str) -> int:

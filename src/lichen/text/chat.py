@@ -67,7 +67,7 @@ def _blocks(tokens: "Sequence[Token]", with_targets: bool) -> Iterator[str]:
             text = "---" if token.type == "hr" else token.content.rstrip() or " | ".join(cells)
             for line in text.split("\n"):
                 yield f"{''.join(margins)}{line}\n"
-                margins = [each if each == "> " else " " * len(each) for each in margins]
+                margins = [margin if margin == "> " else " " * len(margin) for margin in margins]
             cells = []
         if token.level == 0 and token.nesting < 1 and token.type != "inline":
             yield "\n"

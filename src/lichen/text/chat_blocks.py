@@ -79,7 +79,7 @@ def _is_clear(block: Sequence[Token], lines: Sequence[str]) -> bool:
             return start > 0 and end < len(lines) - 1 and not lines[start - 1] + lines[end]
     # The parser drops what is nested too deeply.
     is_clear = first.level < NESTING_MAX - 1 and _is_container(first, inner, source)
-    return is_clear and all(_is_clear(each, lines) for each in _blocks(inner))
+    return is_clear and all(_is_clear(child, lines) for child in _blocks(inner))
 
 
 def _is_container(first: Token, inner: Sequence[Token], source: Sequence[str]) -> bool:
@@ -100,7 +100,7 @@ def _is_container(first: Token, inner: Sequence[Token], source: Sequence[str]) -
 
 
 def _has_words(tokens: Sequence[Token]) -> bool:
-    return bool(_WORDS.match(next((each.content for each in tokens if each.content), "")))
+    return bool(_WORDS.match(next((token.content for token in tokens if token.content), "")))
 
 
 def _keeps_cells(rows: Sequence[str]) -> bool:

@@ -103,28 +103,28 @@ def _enclosed(state: StateInline, pattern: re.Pattern[str]) -> re.Match[str] | N
 
 
 def _code(state: StateInline, silent: bool) -> bool:
-    found = _enclosed(state, _CODE)
-    if found is None:
+    match = _enclosed(state, _CODE)
+    if match is None:
         return False
     if not silent:
-        state.push("code_inline", "code", 0).content = found[2]
-    state.pos = found.end()
+        state.push("code_inline", "code", 0).content = match[2]
+    state.pos = match.end()
     return True
 
 
 def _emphasis(state: StateInline, silent: bool) -> bool:
-    found = None if silent else _enclosed(state, _EMPHASIS)
-    if found is None or not _is_emphasis(found[1], found[2]):
+    match = None if silent else _enclosed(state, _EMPHASIS)
+    if match is None or not _is_emphasis(match[1], match[2]):
         return False
-    tags = _TAGS[found[1]]
+    tags = _TAGS[match[1]]
     end = state.posMax
     for tag in tags:
         state.push(f"{tag}_open", tag, 1)
-    state.pos, state.posMax = found.span(2)
+    state.pos, state.posMax = match.span(2)
     state.md.inline.tokenize(state)
     for tag in reversed(tags):
         state.push(f"{tag}_close", tag, -1)
-    state.pos = found.end()
+    state.pos = match.end()
     state.posMax = end
     return True
 
@@ -152,15 +152,15 @@ def _with_addresses(parser: MarkdownIt, text: str) -> Iterator[Token]:
     """Yield a text with links for its web addresses, which are shown as they were typed."""
     assert parser.linkify is not None, "linkify-it-py is installed"
     done = position = 0
-    while found := _ADDRESS.search(text, position):
-        scheme = "https://" if found["www"] else ""
-        position = found.end()
-        if link := parser.linkify.match_at_start(scheme + found[0]):
+    while match := _ADDRESS.search(text, position):
+        scheme = "https://" if match["www"] else ""
+        position = match.end()
+        if link := parser.linkify.match_at_start(scheme + match[0]):
             typed = link.raw.removeprefix(scheme)
             href = parser.normalizeLink(link.url)
-            yield make_text(text[done : found.start()])
+            yield make_text(text[done : match.start()])
             yield Token("link_open", "a", 1, attrs={"href": href}, markup=BARE)
             yield make_text(typed)
             yield Token("link_close", "a", -1, markup=BARE)
-            done = position = found.start() + len(typed)
+            done = position = match.start() + len(typed)
     yield make_text(text[done:])

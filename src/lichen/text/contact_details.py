@@ -125,10 +125,10 @@ def contact_details(text: str) -> Iterator[ContactDetail]:
     """Yield the phone numbers and e-mail addresses of a line, in order."""
     plain = _in_ascii(text)
     done = 0
-    for found in _EMAIL.finditer(text) if "@" in text else ():
-        yield from _numbers(plain, done, found.start())
-        yield ContactDetail(*found.span(), f"mailto:{quote(found[0], safe='@+')}")
-        done = found.end()
+    for email in _EMAIL.finditer(text) if "@" in text else ():
+        yield from _numbers(plain, done, email.start())
+        yield ContactDetail(*email.span(), f"mailto:{quote(email[0], safe='@+')}")
+        done = email.end()
     yield from _numbers(plain, done, len(text))
 
 

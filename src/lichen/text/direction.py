@@ -11,5 +11,5 @@ _LINK_OR_LETTER = re.compile(
 
 def direction_of(text: str) -> str:
     """Return HTML's ``dir``: ``rtl`` if the first letter outside links is RTL, else ``auto``."""
-    letter = next((found[1] for found in _LINK_OR_LETTER.finditer(text) if found[1]), " ")
+    letter = next((match[1] for match in _LINK_OR_LETTER.finditer(text) if match[1]), " ")
     return "rtl" if unicodedata.bidirectional(letter) in {"R", "AL"} else "auto"

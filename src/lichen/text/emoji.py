@@ -32,10 +32,10 @@ def emoji_beginning(typed: str) -> dict[str, str]:
     table = emoji_by_name()
     names = [name for name in table if wanted in name and f"_{wanted}" in f"_{name}"]
     names.sort(key=lambda name: ("skin_tone" in name, not name.startswith(wanted), len(name)))
-    found: dict[str, str] = {}
+    name_by_emoji: dict[str, str] = {}
     for name in names:
-        found.setdefault(table[name], name)
-    return found
+        name_by_emoji.setdefault(table[name], name)
+    return name_by_emoji
 
 
 def qualified(sign: str) -> str:

@@ -22,7 +22,9 @@ def emoji_by_name() -> dict[str, str]:
     """Return all emoji by their names in lower case, without colons."""
     from emoji import EMOJI_DATA, STATUS  # noqa: PLC0415 (large, and most texts need none)
 
-    known = [each for each in EMOJI_DATA.items() if each[1]["status"] == STATUS["fully_qualified"]]
+    known = [
+        entry for entry in EMOJI_DATA.items() if entry[1]["status"] == STATUS["fully_qualified"]
+    ]
     names = {data["en"]: sign for sign, data in known}
     names |= {name: sign for sign, data in known for name in data.get("alias", ())}
     return {name.strip(":").lower(): sign for name, sign in names.items()}

@@ -17,8 +17,8 @@ TITLES_KEPT = 500
 
 def first_words(text: str) -> str:
     """Return the start of a Markdown text as one line without markup."""
-    words = " ".join(blocks_of(text[:TITLE_SOURCE_CHARACTERS]))
-    return shorten(clean_line(words, TITLE_SOURCE_CHARACTERS))
+    plain = " ".join(blocks_of(text[:TITLE_SOURCE_CHARACTERS]))
+    return shorten(clean_line(plain, TITLE_SOURCE_CHARACTERS))
 
 
 @lru_cache(maxsize=TITLES_KEPT)
@@ -26,9 +26,9 @@ def first_line(text: str) -> str:
     """Return the first line with a letter or digit, without markup and shortened, as a title."""
     for block in blocks_of(text[:TITLE_SOURCE_CHARACTERS]):
         for line in block.splitlines():
-            words = clean_line(line, 8 * TITLE_CHARACTERS_MAX)
-            if any(character.isalnum() for character in words):
-                return shorten(words, TITLE_CHARACTERS_MAX)
+            title = clean_line(line, 8 * TITLE_CHARACTERS_MAX)
+            if any(character.isalnum() for character in title):
+                return shorten(title, TITLE_CHARACTERS_MAX)
     return ""
 
 

@@ -43,22 +43,22 @@ def links_in(text: str) -> Iterator[Link]:
 
 def links_among(tokens: "Sequence[Token]") -> Iterator[Link]:
     """Yield the links and pictures among the tokens of one block."""
-    for place, token in enumerate(tokens):
+    for index, token in enumerate(tokens):
         if token.type not in {"link_open", "image"}:
             continue
         href = str(token.attrGet("src" if token.type == "image" else "href") or "")
         target = parse_target(href)
         if target is not None:
-            yield Link(target, href, _label(tokens, place))
+            yield Link(target, href, _label(tokens, index))
 
 
-def _label(tokens: "Sequence[Token]", place: int) -> str:
+def _label(tokens: "Sequence[Token]", index: int) -> str:
     """Return the text between the brackets; empty for a bare reference."""
-    token = tokens[place]
+    token = tokens[index]
     if token.type == "image" or token.markup:
         return "" if token.markup else _words(token.children or ())
-    end = next(i for i in range(place, len(tokens)) if tokens[i].type == "link_close")
-    return _words(tokens[place + 1 : end])
+    end = next(i for i in range(index, len(tokens)) if tokens[i].type == "link_close")
+    return _words(tokens[index + 1 : end])
 
 
 def blocks_of(text: str) -> Iterator[str]:

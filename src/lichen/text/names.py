@@ -15,11 +15,11 @@ from lichen.text.markdown import parse_text
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 PLACES_MAX = 200
-"""Places considered in one text; about 60 mentions fit into a message."""
+"""Possible mentions considered in one text; about 60 mentions fit into a message."""
 NAME_CHARACTERS_MAX = 120
 """Characters of a name."""
 NAMES_AT_PLACE_MAX = 24
-"""Candidate names at one place: each word and each symbol can be the last."""
+"""Candidate names after one ``@``: each word and each symbol can be the last."""
 
 _KEY = r"[A-Za-z0-9+/]{43}="
 _AT = re.compile(rf"(?<![/\\@&=])@(?!{_KEY}\.ed25519)")
@@ -48,16 +48,16 @@ def places_in(text: str) -> list[NameSpan]:
     """Return the possible mentions in a text, in order."""
     if "@" not in text or len(text) > TEXT_CHARACTERS_MAX:
         return []
-    found = (
+    candidates = (
         NameSpan(at, ends)
         for at in _candidates(text)
         if (ends := tuple(islice(_ends(text, at + 1), NAMES_AT_PLACE_MAX))[::-1])
     )
-    places = list(islice(found, PLACES_MAX))
-    if not places:
+    spans = list(islice(candidates, PLACES_MAX))
+    if not spans:
         return []
-    plain = among_words(text, [place.start for place in places])
-    return [place for number, place in enumerate(places) if number in plain]
+    plain = among_words(text, [span.start for span in spans])
+    return [span for number, span in enumerate(spans) if number in plain]
 
 
 def link_names(text: str, links: Sequence[tuple[int, int, str]]) -> str:
@@ -80,8 +80,8 @@ def unlink_names(text: str) -> str:
 
 def linked_names(text: str) -> Iterator[tuple[int, int, str, str]]:
     """Yield the start, the end, the label and the id of each linked mention."""
-    for each in islice(_MENTION.finditer(text), PLACES_MAX):
-        yield each.start(), each.end(), each[1], each[2]
+    for match in islice(_MENTION.finditer(text), PLACES_MAX):
+        yield match.start(), match.end(), match[1], match[2]
 
 
 def split_mentions(text: str) -> tuple[str, list[tuple[str, str]]]:
@@ -89,25 +89,27 @@ def split_mentions(text: str) -> tuple[str, list[tuple[str, str]]]:
 
     Returns the new text, and the label and id of each of these mentions.
     """
-    found = list(islice(_MENTION.finditer(text), PLACES_MAX))
-    if not found or len(text) > TEXT_CHARACTERS_MAX:
+    matches = list(islice(_MENTION.finditer(text), PLACES_MAX))
+    if not matches or len(text) > TEXT_CHARACTERS_MAX:
         return text, []
     starts = []
     removed = 0
-    for each in found:
-        starts.append(each.start() - removed)
-        removed += len(each[0]) - len(each[1])
+    for match in matches:
+        starts.append(match.start() - removed)
+        removed += len(match[0]) - len(match[1])
     plain = among_words(unlink_names(text), starts)
-    mentions = {each.start(): (each[1], each[2]) for at, each in enumerate(found) if at in plain}
-    shown = _MENTION.sub(lambda each: each[1] if each.start() in mentions else each[0], text)
-    return shown, list(mentions.values())
+    mentions = {
+        match.start(): (match[1], match[2]) for at, match in enumerate(matches) if at in plain
+    }
+    unlinked = _MENTION.sub(lambda match: match[1] if match.start() in mentions else match[0], text)
+    return unlinked, list(mentions.values())
 
 
 def _candidates(text: str) -> Iterator[int]:
     # Text in brackets may be the label of a link defined elsewhere.
-    brackets = [found.span() for found in _BRACKETS.finditer(text)] if "]:" in text else []
-    for found in _AT.finditer(text):
-        at = found.start()
+    brackets = [match.span() for match in _BRACKETS.finditer(text)] if "]:" in text else []
+    for match in _AT.finditer(text):
+        at = match.start()
         is_in_word = at > 0 and _is_letter(text[at - 1]) and not _is_wide(text[at - 1])
         if not is_in_word and not any(start < at < end for start, end in brackets):
             yield at
@@ -120,14 +122,14 @@ def among_words(text: str, starts: Sequence[int]) -> set[int]:
     for number, start in enumerate(starts):
         pieces += [text[done : start + 1], chr(_MARKS_FROM + number)]
         done = start + 1
-    found = set()
+    indexes = set()
     for block in parse_text("".join([*pieces, text[done:]])):
         depth = 0
         for token in block.children or ():
             depth += token.nesting if token.type in {"link_open", "link_close"} else 0
             if token.type == "text" and depth == 0:
-                found |= {ord(mark) - _MARKS_FROM for mark in _MARK.findall(token.content)}
-    return found
+                indexes |= {ord(mark) - _MARKS_FROM for mark in _MARK.findall(token.content)}
+    return indexes
 
 
 def _ends(text: str, start: int) -> Iterator[int]:

@@ -72,7 +72,7 @@ class WordsParser(Parser):
         return True
 
     def normalizeLink(self, url: str) -> str:  # noqa: N802 (the parser's name)
-        """Leave it as it is."""
+        """Return the link's target unchanged."""
         return url
 
 
@@ -110,11 +110,11 @@ def _keep_uri(state: StateInline, silent: bool) -> bool:
     begin = state.pos - len("ssb")
     if state.src[state.pos] != ":" or begin < 0 or not state.pending.endswith("ssb"):
         return False
-    found = _match_uri(state.src, begin)
-    if silent or found is None:
+    match = _match_uri(state.src, begin)
+    if silent or match is None:
         return False
-    state.pending += state.src[state.pos : found.end()]
-    state.pos = found.end()
+    state.pending += state.src[state.pos : match.end()]
+    state.pos = match.end()
     return True
 
 
@@ -148,5 +148,5 @@ def _linked(tokens: Sequence[Token]) -> Iterator[Token]:
                 continue
             opened = Token("link_open", "a", 1, attrs={"href": piece}, markup=BARE)
             # A channel keeps the letters that the author gave it; of an id, a part is enough.
-            words = piece if target.kind == "channel" else target.short()
-            yield from (opened, make_text(words), Token("link_close", "a", -1, markup=BARE))
+            label = piece if target.kind == "channel" else target.short()
+            yield from (opened, make_text(label), Token("link_close", "a", -1, markup=BARE))

@@ -32,8 +32,8 @@ def split_text(text: str) -> Iterator[str]:
         piece += line
         is_between = line.isspace()
         if not fence:
-            found = _FENCE.match(line[:200])
-            fence = found[1] if found else ""
+            opening = _FENCE.match(line[:200])
+            fence = opening[1] if opening else ""
         elif line.strip().startswith(fence) and not line.strip().strip(fence[0]):
             fence = ""
     if piece:
@@ -45,7 +45,7 @@ def readable_pieces(text: str) -> Iterator[str]:
     if len(text) <= TEXT_CHARACTERS_MAX:
         yield text
         return
-    defined = {found[1].casefold(): found[0] for found in _DEFINITION.finditer(text)}
+    defined = {definition[1].casefold(): definition[0] for definition in _DEFINITION.finditer(text)}
     for piece in split_text(text):
         head = ""
         for label in dict.fromkeys(_LABEL.findall(piece.casefold())):

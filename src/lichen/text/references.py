@@ -121,14 +121,14 @@ def parse_target(href: str) -> Target | None:
 def find_references(text: str) -> Iterator[tuple[str, Target | None]]:
     """Split a text into pieces: plain ones, and bare references with where they lead."""
     end = 0
-    for found in _references(text.isascii()).finditer(text) if _SIGN.search(text) else ():
-        target = parse_target(found.group())
+    for match in _references(text.isascii()).finditer(text) if _SIGN.search(text) else ():
+        target = parse_target(match.group())
         if target is None:
             continue
-        if found.start() > end:
-            yield text[end : found.start()], None
-        yield found.group(), target
-        end = found.end()
+        if match.start() > end:
+            yield text[end : match.start()], None
+        yield match.group(), target
+        end = match.end()
     if end < len(text):
         yield text[end:], None
 
@@ -149,9 +149,9 @@ def channels_meant(channel: str | None, tags: Iterable[str]) -> list[str]:
 
     Other programs sign a tag with the punctuation behind it: ``#bread:`` means ``bread``.
     """
-    found = [normalize_channel(channel), channel_meant(channel)] if channel else []
-    found += map(_before_ending, filter(None, map(normalize_channel, tags)))
-    return list(dict.fromkeys(filter(None, found)))
+    names = [normalize_channel(channel), channel_meant(channel)] if channel else []
+    names += map(_before_ending, filter(None, map(normalize_channel, tags)))
+    return list(dict.fromkeys(filter(None, names)))
 
 
 def _before_ending(name: str) -> str:
@@ -169,9 +169,11 @@ def _endings(is_ascii: bool) -> str:
     if is_ascii:
         return _ASCII_ENDINGS
     signs = map(chr, range(0x80, _PUNCTUATION_END))
-    found = (each for each in signs if unicodedata.category(each)[0] == "P")
+    punctuation = (sign for sign in signs if unicodedata.category(sign)[0] == "P")
     # U+22EF is a mathematical sign, but also the ellipsis of Chinese.
-    return _ASCII_ENDINGS + "\u22ef" + "".join(each for each in found if each not in _IN_WORDS)
+    return (
+        _ASCII_ENDINGS + "\u22ef" + "".join(sign for sign in punctuation if sign not in _IN_WORDS)
+    )
 
 
 @cache

@@ -73,25 +73,25 @@ def parse_catalogue(text: str) -> Catalogue:
 
 
 def _add_line(entry: _Entry, line: str, number: int) -> None:
-    found = _LINE.fullmatch(line)
-    if found is None:
+    match = _LINE.fullmatch(line)
+    if match is None:
         raise CatalogueError(f"line {number} of the catalogue is not understood")
     try:
-        words = _ESCAPE.sub(lambda escape: _ESCAPES[escape.group(1)], found.group(2))
+        text = _ESCAPE.sub(lambda escape: _ESCAPES[escape.group(1)], match.group(2))
     except KeyError as error:
         raise CatalogueError(f"line {number} of the catalogue has an unknown escape") from error
-    keyword = found.group(1)
+    keyword = match.group(1)
     if keyword is None:
-        entry.fields[entry.last] = entry.fields.get(entry.last, "") + words
+        entry.fields[entry.last] = entry.fields.get(entry.last, "") + text
     else:
         entry.last = keyword
-        entry.fields[keyword] = words
+        entry.fields[keyword] = text
 
 
 def _add_entry(texts: dict[tuple[str, str], tuple[str, ...]], entry: _Entry) -> None:
     fields = entry.fields
     if entry.is_fuzzy or "msgid" not in fields:
         return
-    forms = tuple(words for name, words in fields.items() if name.startswith("msgstr"))
+    forms = tuple(text for name, text in fields.items() if name.startswith("msgstr"))
     if forms and all(forms):
         texts[fields.get("msgctxt", ""), fields["msgid"]] = forms

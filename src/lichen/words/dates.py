@@ -32,7 +32,10 @@ _CHOICE: ContextVar[Callable[[], NamedZone | None] | None] = ContextVar("zone", 
 
 @contextmanager
 def zone_from(choice: Callable[[], NamedZone | None]) -> Iterator[None]:
-    """Ask ``choice`` for the local zone in a block and its tasks. None means the machine's."""
+    """Let ``choice`` give the local zone within a block and its tasks.
+
+    If ``choice`` returns None, the machine's zone applies.
+    """
     token = _CHOICE.set(choice)
     try:
         yield

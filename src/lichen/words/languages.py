@@ -53,11 +53,11 @@ def choose_language(accept_language_header: str) -> str:
     best_weight = 0.0
     for part in accept_language_header[:HEADER_CHARACTERS_MAX].split(","):
         tag, _, parameters = part.partition(";")
-        found = _code_of(tag)
+        code = _code_of(tag)
         weight = _weight_of(parameters)
         # On a tie the first wins, since browsers list their preference first.
-        if found is not None and weight > best_weight:
-            best = found
+        if code is not None and weight > best_weight:
+            best = code
             best_weight = weight
     return best
 
@@ -65,9 +65,9 @@ def choose_language(accept_language_header: str) -> str:
 def language_of_environment(environment: Mapping[str, str]) -> str:
     """Return the code of the language that the variables of a terminal ask for."""
     for wanted in _wanted(environment):
-        found = _code_of(wanted)
-        if found is not None:
-            return found
+        code = _code_of(wanted)
+        if code is not None:
+            return code
     return DEFAULT
 
 

@@ -27,12 +27,12 @@ class Phrase(str):
     ) -> Self:
         """Fill in the template."""
         texts = {name: str(value) for name, value in values.items()}
-        made = super().__new__(cls, (many if many and n != 1 else template).format_map(texts))
-        made.template = template
-        made.values = values
-        made.many = many
-        made.n = n
-        return made
+        phrase = super().__new__(cls, (many if many and n != 1 else template).format_map(texts))
+        phrase.template = template
+        phrase.values = values
+        phrase.many = many
+        phrase.n = n
+        return phrase
 
     def to_json(self) -> dict[str, object]:
         """Return the phrase as ``parse_phrase`` reads it."""

@@ -28,13 +28,13 @@ def pseudolocalize(text: str) -> str:
         return text
     pieces = _KEPT.split(text)
     wanted = round(GROWTH * sum(len(piece) for piece in pieces[::2]))
-    for place in range(0, len(pieces), 2):
-        grown, wanted = _grow(pieces[place], wanted)
-        pieces[place] = grown.translate(_LETTERS)
+    for index in range(0, len(pieces), 2):
+        grown, wanted = _grow(pieces[index], wanted)
+        pieces[index] = grown.translate(_LETTERS)
     return f"[{''.join(pieces)}{'~' * wanted}]"
 
 
 def _grow(piece: str, wanted: int) -> tuple[str, int]:
-    """Double so many vowels; return the longer text and how many are still wanted."""
+    """Double up to ``wanted`` vowels; return the longer text and how many are still wanted."""
     grown, count = _VOWELS.subn(lambda vowel: vowel.group() * 2, piece, count=wanted or -1)
     return (grown, wanted - count) if wanted else (piece, 0)

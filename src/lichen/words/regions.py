@@ -17,7 +17,10 @@ _TAG = re.compile(
 
 
 def choose_region(accept_language_header: str, language: str) -> str:
-    """Return the region of a browser's first language, or else the one it gives for ours."""
+    """Return the region of a browser's first language, or else its region for ``language``.
+
+    The result is empty if the header names neither.
+    """
     for index, part in enumerate(accept_language_header[:HEADER_CHARACTERS_MAX].split(",")):
         tag = _TAG.match(part)
         if tag and (index == 0 or tag[1].lower() == language):

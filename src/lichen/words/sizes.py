@@ -8,7 +8,7 @@ _SIZE = re.compile(r"(\d{1,9}(?:[.,]\d{1,2})?)\s*(?:([mgt])(?:(i)?b)?)?")
 
 def parse_size(text: str) -> int | None:
     """Return the bytes of ``500`` (megabytes), ``1,5 GB`` or ``2GiB``; None for other texts."""
-    if (found := _SIZE.fullmatch(text.strip().lower())) is None:
+    if (match := _SIZE.fullmatch(text.strip().lower())) is None:
         return None
-    unit: int = (1024 if found[3] else 1000) ** (2 + "mgt".index(found[2] or "m"))
-    return int(Decimal(found[1].replace(",", ".")) * unit)
+    unit: int = (1024 if match[3] else 1000) ** (2 + "mgt".index(match[2] or "m"))
+    return int(Decimal(match[1].replace(",", ".")) * unit)

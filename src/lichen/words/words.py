@@ -48,7 +48,10 @@ _PLACEHOLDER = r"\{\w+\}|%\(\w+\)[sd]"
 _WORD = rf"(?:[.:]*(?:{_PLACEHOLDER}|[\w@%&#/~=+*…-]))+"
 _PART = re.compile(rf"<[^<>]*>|&\w+;|\{{\{{.*?\}}\}}|(lichen(?: {_WORD})+|{_WORD})", re.ASCII)
 _PLAIN = re.compile(r"\W+|\w(?:[^{(]*\w)?", re.ASCII)
-"""What is shown in order anyway. It gets no invisible characters, because people copy commands."""
+"""The parts of a right-to-left text that are shown in order without isolates.
+
+They get no invisible characters, because people copy commands.
+"""
 
 
 class Words:
@@ -101,10 +104,10 @@ class Words:
 
     def in_region(self, region: str) -> Words:
         """Return a variant that writes dates and times as a region such as ``GB`` does."""
-        made = copy(self)
-        made._region = region
-        made._for_pages = None
-        return made
+        variant = copy(self)
+        variant._region = region
+        variant._for_pages = None
+        return variant
 
     def for_pages(self) -> Words:
         """Return a variant for HTML, in which a value cannot reorder the sentence that it fills.
@@ -113,9 +116,9 @@ class Words:
         isolated if it has right-to-left letters, so that other texts get no invisible characters.
         """
         if not self._is_isolating and self._for_pages is None:
-            made = copy(self)
-            made._is_isolating = True
-            self._for_pages = made  # one instance, since it is a cache key
+            variant = copy(self)
+            variant._is_isolating = True
+            self._for_pages = variant  # one instance, since it is a cache key
         return self._for_pages or self
 
     def isolate(self, text: str) -> str:
@@ -158,17 +161,17 @@ class Words:
 
     tell = translate  # the released name
 
-    def _form(self, context: str, one: str, many: str, n: int) -> str:
-        forms = None if self._catalogue is None else self._catalogue.texts.get((context, one))
+    def _form(self, context: str, singular: str, plural: str, n: int) -> str:
+        forms = None if self._catalogue is None else self._catalogue.texts.get((context, singular))
         if self._catalogue is None or forms is None:
-            english = one if n == 1 else many
+            english = singular if n == 1 else plural
             text = pseudolocalize(english) if self.language == PSEUDO else english
         else:
             # A text that is only asked for in the singular has one form.
             form = self._catalogue.form_of(n) if len(forms) > 1 else 0
             if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
                 # French has the singular for 0, too, but "One peer" cannot stand for it.
-                form = -1 if _count_values(one) < _count_values(many) else 0
+                form = -1 if _count_values(singular) < _count_values(plural) else 0
             text = forms[form]
             if self._is_isolating and self.direction == "rtl":
                 return isolate_parts(text)
@@ -263,8 +266,8 @@ class Words:
             if round(amount) < 1000:
                 break
             amount, unit = amount / 1000, larger
-        shown = round(amount, 1) if unit != "B" and amount < 9.95 else round(amount)
-        return self.isolate(f"{self.number(shown)} {unit}")
+        rounded = round(amount, 1) if unit != "B" and amount < 9.95 else round(amount)
+        return self.isolate(f"{self.number(rounded)} {unit}")
 
     def duration(self, s: float) -> str:
         """Format a duration in seconds with its largest fitting unit, such as "3 hours"."""
@@ -283,7 +286,10 @@ class Words:
 
 _spoken: dict[str, Words] = {}
 _regional: dict[tuple[Words, str], Words] = {}
-"""By language and locale. Instances are cache keys, so there is one for each."""
+"""The regional variants by language and locale.
+
+Instances are cache keys, so there is one for each.
+"""
 
 
 def words_for(language: str) -> Words:
@@ -400,5 +406,5 @@ def isolate_parts(template: str) -> str:
     return _PART.sub(_isolate_part, template)
 
 
-def _isolate_part(found: re.Match[str]) -> str:
-    return found[0] if found[1] is None or _PLAIN.fullmatch(found[1]) else isolate(found[1])
+def _isolate_part(match: re.Match[str]) -> str:
+    return match[0] if match[1] is None or _PLAIN.fullmatch(match[1]) else isolate(match[1])

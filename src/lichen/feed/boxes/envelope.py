@@ -64,14 +64,14 @@ def box2(
         raise BoxError("an envelope cannot be empty")
     if not 0 < len(recipients) <= SLOTS_MAX:
         raise BoxError(f"an envelope is for 1 to {SLOTS_MAX} recipients, oneself included")
-    if any(each.scheme == GROUP_SCHEME for each in recipients[1:]):
+    if any(recipient.scheme == GROUP_SCHEME for recipient in recipients[1:]):
         raise BoxError("an envelope is for one group at most, which comes first")
     check_size("a message key", message_key, KEY_BYTES)
     if not any(message_key):
         raise BoxError("a message key is random, not zeros")
     context = _context(author, previous)
     read_key = _derive(message_key, context, _READ_KEY)
-    slots = [_mask(message_key, _slot_key(each, context)) for each in recipients]
+    slots = [_mask(message_key, _slot_key(recipient, context)) for recipient in recipients]
     body_at = _HEADER_BYTES + KEY_BYTES * len(slots)
     header = body_at.to_bytes(2, "little") + bytes(14)
     header_box = crypto_secretbox_easy(header, _NONCE, _derive(read_key, context, _HEADER_KEY))

@@ -33,7 +33,7 @@ INVITED_MAX = 15
 CONTENT_BYTES_MAX = 5800
 """The largest content for a group that still fits into a message when boxed."""
 CONTENT_BYTES_MANY_MAX = 5320
-"""The same when feeds are addressed too: each takes a slot."""
+"""The largest content for a group if feeds are addressed too: each feed takes a slot."""
 _TIP_BYTES = 55  # an id, its quotes and a comma
 
 
@@ -177,18 +177,21 @@ def encode_for_group(
     """
     if len(feeds) >= RECPS_MAX:
         raise BoxError(f"a message to a group is for at most {RECPS_MAX - 1} people beside it")
-    named = {"group": list(tips.group) or [group.root]}
+    tips_by_tangle = {"group": list(tips.group) or [group.root]}
     if content.get("type") in ("group/add-member", "group/exclude-member"):
-        named["members"] = list(tips.members) or [group.root]
+        tips_by_tangle["members"] = list(tips.members) or [group.root]
     bytes_max = CONTENT_BYTES_MANY_MAX if feeds else CONTENT_BYTES_MAX
     tangles = content.get("tangles")
     others = tangles if isinstance(tangles, dict) else {}
     recps: list[JsonValue] = [group.id, *feeds]
     while True:
-        ours = {name: encode_tangle(Tangle(group.root, tuple(named[name]))) for name in named}
+        ours = {
+            name: encode_tangle(Tangle(group.root, tuple(tips_by_tangle[name])))
+            for name in tips_by_tangle
+        }
         whole: dict[str, JsonValue] = {**content, "recps": recps, "tangles": {**others, **ours}}
         data = encode_compact(whole).encode()
-        longest = max(named.values(), key=len)
+        longest = max(tips_by_tangle.values(), key=len)
         excess = len(data) - bytes_max
         if excess <= 0 or len(longest) == 1:
             return data
@@ -217,5 +220,5 @@ def _read_feeds(ids: JsonValue) -> tuple[FeedId, ...]:
     """Return the distinct feeds of a list; empty if it contains anything else."""
     if not isinstance(ids, list):
         return ()
-    feeds = tuple(dict.fromkeys(each for each in ids if is_feed_id(each)))
-    return feeds if all(is_feed_id(each) for each in ids) else ()
+    feeds = tuple(dict.fromkeys(feed for feed in ids if is_feed_id(feed)))
+    return feeds if all(is_feed_id(feed) for feed in ids) else ()

@@ -34,16 +34,19 @@ def traceback_of(error: BaseException) -> list[str]:
     chain: list[BaseException] = []
     waiting = [error]
     while waiting:
-        if (each := waiting.pop()) not in chain:
-            chain.append(each)
-            waiting += filter(None, [each.__cause__ or each.__context__])
-            waiting += each.exceptions if isinstance(each, BaseExceptionGroup) else ()
+        if (related := waiting.pop()) not in chain:
+            chain.append(related)
+            waiting += filter(None, [related.__cause__ or related.__context__])
+            waiting += related.exceptions if isinstance(related, BaseExceptionGroup) else ()
     lines = []
-    for each in reversed(chain):
-        frames = traceback.extract_tb(each.__traceback__, -FRAMES_MAX)
+    for chained in reversed(chain):
+        frames = traceback.extract_tb(chained.__traceback__, -FRAMES_MAX)
         lines += [
             "Traceback (most recent call last):",
-            *(f'  File "{at.filename}", line {at.lineno}, in {at.name}' for at in frames),
-            type(each).__name__,
+            *(
+                f'  File "{frame.filename}", line {frame.lineno}, in {frame.name}'
+                for frame in frames
+            ),
+            type(chained).__name__,
         ]
     return lines

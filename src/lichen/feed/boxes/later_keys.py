@@ -59,7 +59,7 @@ def encode_keys(
     keys: Sequence[LaterKey], people: Sequence[FeedId], author: FeedId
 ) -> Iterator[dict[str, JsonValue]]:
     """Yield the contents that give keys of one group to people, and in any case to the author."""
-    texts = [b64encode(each.secret).decode() for each in keys]
+    texts = [b64encode(key.secret).decode() for key in keys]
     for first_person in range(0, len(people) or 1, PEOPLE_PER_MESSAGE):
         for first_key in range(0, len(keys), KEYS_PER_MESSAGE):
             yield {

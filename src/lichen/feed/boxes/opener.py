@@ -66,10 +66,10 @@ class Opener:
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
         """Return the keys with which to write to feeds, oneself included. Raises ``BoxError``."""
-        found = [self._recipients(feed) for feed in feeds]
-        if not all(found):
+        keys_per_feed = [self._recipients(feed) for feed in feeds]
+        if not all(keys_per_feed):
             raise BoxError("nobody can write to one of these feeds in private")
-        return [recipients[0] for recipients in found]
+        return [recipients[0] for recipients in keys_per_feed]
 
     def open(self, text: bytes, author: FeedId, previous: MsgId | None) -> Unsealed | None:
         """Decrypt a content given as compact JSON; None if it is public or for others.
@@ -101,12 +101,12 @@ class Opener:
 
     def _recipients(self, feed: FeedId) -> tuple[Recipient, ...]:
         """Return the keys that another feed, or this one, shares with this identity."""
-        found = self._shared.get(feed)
-        if found is None:
+        recipients = self._shared.get(feed)
+        if recipients is None:
             if len(self._shared) >= SHARED_KEYS_MAX:
                 self._shared.clear()
-            found = self._shared[feed] = direct_recipients(self._keys, feed)
-        return found
+            recipients = self._shared[feed] = direct_recipients(self._keys, feed)
+        return recipients
 
 
 def _read(

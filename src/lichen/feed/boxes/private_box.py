@@ -58,7 +58,7 @@ def box1(
     check_size("a one-time key", one_time_secret, KEY_BYTES)
     check_size("a body key", body_key, KEY_BYTES)
     slot = bytes([len(feeds)]) + body_key
-    slots = [crypto_secretbox_easy(slot, nonce, _key_for(each, one_time_secret)) for each in feeds]
+    slots = [crypto_secretbox_easy(slot, nonce, _key_for(feed, one_time_secret)) for feed in feeds]
     one_time_public = crypto_scalarmult_base(one_time_secret)
     body = crypto_secretbox_easy(plain, nonce, body_key)
     return b"".join([nonce, one_time_public, *slots, body])

@@ -42,14 +42,17 @@ def direct_recipients(own: CurveKeys, other: FeedId) -> tuple[Recipient, ...]:
     public = curve_public(other)
     if public is None:
         return ()
-    ours = encode_direct_key(own.public) + encode_feed(own.feed)
-    theirs = encode_direct_key(public) + encode_feed(other)
+    own_input = encode_direct_key(own.public) + encode_feed(own.feed)
+    other_input = encode_direct_key(public) + encode_feed(other)
     shared = share_secret(own.secret, public)
     if shared is None:
         return ()
     # HKDF, with the parts in JavaScript's order, and in byte order if that differs.
     secret = hmac.digest(_DIRECT_SALT, shared, "sha256")
-    orders = (tuple(sorted((ours, theirs), key=_as_javascript_text)), tuple(sorted((ours, theirs))))
+    orders = (
+        tuple(sorted((own_input, other_input), key=_as_javascript_text)),
+        tuple(sorted((own_input, other_input))),
+    )
     infos = (encode_slp(_DIRECT_CONTEXT, *order) + b"\x01" for order in dict.fromkeys(orders))
     return tuple(Recipient(hmac.digest(secret, info, "sha256"), DIRECT_SCHEME) for info in infos)
 

@@ -30,7 +30,7 @@ def parse_tangle(content: dict[str, JsonValue], name: str) -> Tangle | None:
         return Tangle(None, ())
     if not is_msg_id(root) or not isinstance(previous, list) or not previous:
         return None
-    keys = tuple(each for each in previous if is_msg_id(each))
+    keys = tuple(key for key in previous if is_msg_id(key))
     return Tangle(root, keys) if len(keys) == len(previous) else None
 
 

@@ -82,7 +82,7 @@ def named_readers(content: Mapping[str, JsonValue]) -> JsonValue:
     recps = content.get("recps")
     to = content.get("to")
     if recps is None and isinstance(to, list) and content.get("type") in ("post", TOMBSTONE):
-        return [each for each in to[:RECPS_MAX] if is_feed_id(each)]
+        return [feed for feed in to[:RECPS_MAX] if is_feed_id(feed)]
     return recps
 
 
@@ -90,6 +90,6 @@ def read_recps(recps: JsonValue) -> tuple[str, ...]:
     """Return the feeds and groups that ``content.recps`` names, as ids or as ``{link: id}``."""
     if not isinstance(recps, list):
         return ()
-    ids = (each.get("link") if isinstance(each, dict) else each for each in recps[:RECPS_MAX])
-    named = (each for each in ids if isinstance(each, str))
-    return tuple(dict.fromkeys(each for each in named if is_feed_id(each) or is_cloaked_id(each)))
+    ids = (recp.get("link") if isinstance(recp, dict) else recp for recp in recps[:RECPS_MAX])
+    texts = (link for link in ids if isinstance(link, str))
+    return tuple(dict.fromkeys(text for text in texts if is_feed_id(text) or is_cloaked_id(text)))

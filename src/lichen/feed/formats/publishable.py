@@ -67,13 +67,13 @@ def recipients_of(content: dict[str, JsonValue], own: FeedId) -> tuple[FeedId, .
     Raises ``ContentError``.
     """
     recps = content["recps"]
-    named = [recps] if isinstance(recps, str) else recps
-    if not isinstance(named, list) or not named:
+    recp_list = [recps] if isinstance(recps, str) else recps
+    if not isinstance(recp_list, list) or not recp_list:
         raise ContentError(Reason.CONTENT, _NO_LIST)
     is_for_group = group_of(content) is not None
     feeds: dict[FeedId, None] = {}
-    for number, each in enumerate(named[is_for_group:], 1 + is_for_group):
-        link = each.get("link") if isinstance(each, dict) else each
+    for number, recp in enumerate(recp_list[is_for_group:], 1 + is_for_group):
+        link = recp.get("link") if isinstance(recp, dict) else recp
         if not is_feed_id(link):
             if is_cloaked_id(link):
                 raise ContentError(Reason.CONTENT, _GROUP)
@@ -83,8 +83,8 @@ def recipients_of(content: dict[str, JsonValue], own: FeedId) -> tuple[FeedId, .
         feeds[own] = None
     most = SLOTS_MAX - 1 if is_for_group else RECIPIENTS_MAX
     if len(feeds) > most:
-        words = _TOO_MANY_FOR_GROUP if is_for_group else _TOO_MANY
-        raise ContentError(Reason.CONTENT, words, {"most": str(most)})
+        template = _TOO_MANY_FOR_GROUP if is_for_group else _TOO_MANY
+        raise ContentError(Reason.CONTENT, template, {"most": str(most)})
     if any(curve_public(feed) is None for feed in feeds):
         raise ContentError(Reason.CONTENT, NO_KEY)
     return tuple(feeds)
@@ -122,15 +122,15 @@ def check_publishable(content: JsonValue, own: FeedId | None = None) -> None:
             )
 
 
-def _texts(value: JsonValue, place: str) -> Iterator[tuple[str, str]]:
+def _texts(value: JsonValue, path: str) -> Iterator[tuple[str, str]]:
     """Yield the path and text of every string in a value, including keys."""
     if isinstance(value, str):
-        yield place, value
+        yield path, value
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from _texts(item, f"{place}[{index}]")
+            yield from _texts(item, f"{path}[{index}]")
     elif isinstance(value, dict):
         for name, item in value.items():
-            inner = f"{place}.{name}" if place else name
+            inner = f"{path}.{name}" if path else name
             yield inner, name
             yield from _texts(item, inner)

@@ -102,7 +102,7 @@ def seal_content(content: bytes, own: FeedId, entropy: bytes) -> bytes:
 def _naming_all(content: dict[str, JsonValue], own: FeedId) -> JsonValue:
     """Add the author to the recipients, so that replies reach everybody."""
     recps = content["recps"]
-    named: list[JsonValue] = [*recps] if isinstance(recps, list) else [recps]
-    if own not in [each.get("link") if isinstance(each, dict) else each for each in named]:
-        named.append(own)
-    return {**content, "recps": named}
+    recp_list: list[JsonValue] = [*recps] if isinstance(recps, list) else [recps]
+    if own not in [recp.get("link") if isinstance(recp, dict) else recp for recp in recp_list]:
+        recp_list.append(own)
+    return {**content, "recps": recp_list}

@@ -69,17 +69,23 @@ class Unit(NamedTuple):
     enabled_path: Path
     """Exists while the service starts at login."""
     probe: Program = ()
-    """Succeeds if the manager runs for this user."""
+    """A command that succeeds if the service manager runs for this user."""
     enable: tuple[Program, ...] = ()
-    """Make it start at the next login, if its file alone does not. They start nothing now."""
+    """The commands that make the service start at the next login, if its file alone does not.
+
+    They do not start it at once.
+    """
     disable: tuple[Program, ...] = ()
-    """Undo ``enable``, and stop nothing."""
+    """The commands that undo ``enable``. They do not stop a running service."""
     start: Program = ()
     stop: Program = ()
     is_loaded: Program = ()
-    """Succeeds while the manager runs the service."""
+    """A command that succeeds while the service manager runs the service."""
     logs: Program = ()
-    """Takes the options ``-n`` and ``-f`` after its first word."""
+    """The command that prints the log.
+
+    It takes the options ``-n`` and ``-f`` after its first word.
+    """
     shortcut: Program = ()
     """If there is no manager: the command of the shortcut that is the service's file."""
 
@@ -117,7 +123,7 @@ def systemd(job: Job) -> Unit:
     (program, *arguments) = map(_quoted, job.command)
     text = _UNIT.format(
         name=name,
-        command=" ".join([program, *(each.replace("$", "$$") for each in arguments)]),
+        command=" ".join([program, *(argument.replace("$", "$$") for argument in arguments)]),
         variables=" ".join(_quoted(f"{key}={value}") for key, value in job.variables.items()),
         lasting=" ".join(map(str, job.lasting_exits)),
     )

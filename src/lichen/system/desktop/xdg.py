@@ -43,7 +43,7 @@ class DesktopFile(Entry):
         self._write_icon(icon)
         self._write_script(script)
         values = {"title": self.title, "icon": str(icon), "script": _quoted(str(script))}
-        text = _TEXT.format(type=_TYPE, **{key: _escaped(each) for key, each in values.items()})
+        text = _TEXT.format(type=_TYPE, **{key: _escaped(value) for key, value in values.items()})
         write_text(self.path, text)
         self._register(is_default=True)
 
@@ -73,7 +73,9 @@ def _with_default(text: str, program: str, is_default: bool) -> str:
         group = line.strip() if line.startswith("[") else group
         key, _, value = line.partition("=")
         if group == _DEFAULTS and key.strip() == _TYPE:
-            others += [each for each in value.strip().split(";") if each not in {"", program}]
+            others += [
+                handler for handler in value.strip().split(";") if handler not in {"", program}
+            ]
         else:
             lines.append(group if line.startswith("[") else line)
     if programs := [program, *others] if is_default else others:
@@ -83,11 +85,11 @@ def _with_default(text: str, program: str, is_default: bool) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def _quoted(word: str) -> str:
+def _quoted(argument: str) -> str:
     """Quote an argument of ``Exec``, if it needs that."""
-    if re.fullmatch(r"[\w./-]+", word):
-        return word
-    return '"' + re.sub(r'["`$\\]', r"\\\g<0>", word).replace("%", "%%") + '"'
+    if re.fullmatch(r"[\w./-]+", argument):
+        return argument
+    return '"' + re.sub(r'["`$\\]', r"\\\g<0>", argument).replace("%", "%%") + '"'
 
 
 def _escaped(value: str) -> str:
