@@ -15,7 +15,11 @@ from lichen.words import Phrase
 
 
 def find_method(service: Service, name: str) -> Method | None:
-    """Return a method. After ``ATTENDED``, it refuses a first message, with the warning as hint."""
+    """Return the method with a name, or None if there is none.
+
+    If the name has the prefix ``ATTENDED``, the method refuses to sign the owner's first message,
+    and gives the warning about it as the hint of its error.
+    """
     method = service.methods.get(name.removeprefix(ATTENDED))
     if method is None or not name.startswith(ATTENDED):
         return method

@@ -34,15 +34,15 @@ async def add_file(service: Service, request: api.AddFile) -> BlobId:
 async def has(call: OwnCall) -> JsonValue:
     """Return whether the blob with an id is stored; for a list of ids, a list of answers."""
     ids, is_list = _ids(call)
-    found: list[JsonValue] = [call.service.blobs.size(blob) is not None for blob in ids]
-    return found if is_list else found[0]
+    are_stored: list[JsonValue] = [call.service.blobs.size(blob) is not None for blob in ids]
+    return are_stored if is_list else are_stored[0]
 
 
 async def size(call: OwnCall) -> JsonValue:
     """Return the size of the blob with an id, or null if it is missing; for a list, a list."""
     ids, is_list = _ids(call)
-    found: list[JsonValue] = [call.service.blobs.size(blob) for blob in ids]
-    return found if is_list else found[0]
+    sizes: list[JsonValue] = [call.service.blobs.size(blob) for blob in ids]
+    return sizes if is_list else sizes[0]
 
 
 def get(call: OwnCall) -> AsyncIterator[Item]:
@@ -60,13 +60,13 @@ def _stream(call: OwnCall, *, is_slice: bool) -> AsyncIterator[Item]:
     if isinstance(request, str):
         raise ApiError("usage", phrase_of(request))
     blob = request.blob
-    found = call.service.blobs.size(blob)
-    objection = None if found is None else request.find_objection(found)
+    stored_size = call.service.blobs.size(blob)
+    objection = None if stored_size is None else request.find_objection(stored_size)
     if objection is not None:
         raise ApiError("limit", phrase_of(objection))
-    if found is None:
+    if stored_size is None:
         raise ServerError(_missing(blob), "Error", "could not get blob")
-    return _send_bytes(call, request, found if request.end is None else request.end)
+    return _send_bytes(call, request, stored_size if request.end is None else request.end)
 
 
 async def _send_bytes(call: OwnCall, request: BlobRequest, end: int) -> AsyncIterator[Item]:
@@ -145,25 +145,30 @@ async def blob_quota(service: Service, request: api.BlobQuota) -> api.BlobUsage:
             )
         await service.blob_quota.change(request.quota)
     sizes: dict[str, list[int]] = {kind: [] for kind in KINDS}
-    for each in await asyncio.to_thread(survey, service.context):
-        sizes[each.kind].append(each.held.size)
+    for surveyed in await asyncio.to_thread(survey, service.context):
+        sizes[surveyed.kind].append(surveyed.held.size)
     return api.BlobUsage(
         quota=quota_of(service.context),
         total=service.store.blobs.total_bytes,
-        kinds={kind: api.KindUsage(len(found), sum(found)) for kind, found in sizes.items()},
+        kinds={
+            kind: api.KindUsage(len(blob_sizes), sum(blob_sizes))
+            for kind, blob_sizes in sizes.items()
+        },
     )
 
 
 async def attach_file(service: Service, request: api.AttachFile) -> api.AttachedFile:
     """Store a file for a message. Raises ApiError."""
-    made = await attach_path(service.peer_for(""), Path(request.path), is_private=request.private)
+    attachment = await attach_path(
+        service.peer_for(""), Path(request.path), is_private=request.private
+    )
     return api.AttachedFile(
-        link=made.link,
-        name=made.name,
-        type=made.type,
-        size=made.size,
-        markdown=made.markdown(request.description),
-        has_location=made.has_location,
+        link=attachment.link,
+        name=attachment.name,
+        type=attachment.type,
+        size=attachment.size,
+        markdown=attachment.markdown(request.description),
+        has_location=attachment.has_location,
     )
 
 
@@ -171,8 +176,8 @@ async def list_blobs(
     service: Service, request: api.ListBlobs
 ) -> AsyncIterator[BlobId | api.BlobRow]:
     """Yield the stored blobs."""
-    for number, (blob, found) in enumerate(service.store.blobs.sizes().items()):
-        yield api.BlobRow(blob, found) if request.meta else blob
+    for number, (blob, size_bytes) in enumerate(service.store.blobs.sizes().items()):
+        yield api.BlobRow(blob, size_bytes) if request.meta else blob
         if number % 1000 == 0:
             await asyncio.sleep(0)
 
@@ -182,10 +187,10 @@ def _args(call: OwnCall) -> bytes:
 
 
 def _ids(call: OwnCall) -> tuple[list[BlobId], bool]:
-    asked = parse_ids(_args(call))
-    if isinstance(asked, str):
-        raise ApiError("usage", phrase_of(asked), N_("Expected format: &…=.sha256"))
-    return asked
+    parsed = parse_ids(_args(call))
+    if isinstance(parsed, str):
+        raise ApiError("usage", phrase_of(parsed), N_("Expected format: &…=.sha256"))
+    return parsed
 
 
 def one_id(call: OwnCall) -> BlobId:

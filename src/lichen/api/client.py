@@ -92,7 +92,7 @@ class OfflineClient:
         method = find_method(self._service, name)
         if method is None or method.kind != kind:
             message = N_("There is no {kind} method {name}.", kind=kind, name=name)
-            cause = next((each.words for each in left_out_of(self._service)), "")
+            cause = next((left_out.words for left_out in left_out_of(self._service)), "")
             raise ApiError("usage", message, cause)
         call = OwnCall(self._service, args)
         with store_errors():
@@ -285,7 +285,7 @@ async def online_client(
     A temporary peer dials, but listens only on loopback. Waits up to ``timeout_s`` for another
     command that holds the directory. Raises ApiError.
     """
-    chosen = msgspec.structs.replace(settings, host="127.0.0.1", port=0, has_lan=True)
+    loopback_settings = msgspec.structs.replace(settings, host="127.0.0.1", port=0, has_lan=True)
     async with AsyncExitStack() as stack:
-        opener = Opener(home, chosen, apps, stack)
+        opener = Opener(home, loopback_settings, apps, stack)
         yield await when_free(partial(opener.open, is_online=True), timeout_s)

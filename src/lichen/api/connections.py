@@ -83,8 +83,10 @@ async def list_nearby(service: Service, _request: api.ListNearby) -> list[api.Ne
     staged = service.shell.core.snapshot().staged
     now = listening_time()
     return [
-        api.NearbyPeer(each.peer, each.address, each.is_verified, round(now - each.seen_at, 1))
-        for each in sorted(staged, key=lambda each: -each.seen_at)
+        api.NearbyPeer(
+            nearby.peer, nearby.address, nearby.is_verified, round(now - nearby.seen_at, 1)
+        )
+        for nearby in sorted(staged, key=lambda nearby: -nearby.seen_at)
     ]
 
 
@@ -93,8 +95,8 @@ async def set_lan(service: Service, request: api.SetLan) -> api.LanState:
     if (mode := request.mode) is not None:
         if mode not in CHOICES:
             modes = ", ".join(CHOICES)
-            words = N_("The mode for the local network must be one of: {modes}.", modes=modes)
-            raise ApiError("usage", words)
+            message = N_("The mode for the local network must be one of: {modes}.", modes=modes)
+            raise ApiError("usage", message)
         if mode in (ANNOUNCE, CIRCLES) and service.route.proxy is not None:
             raise ApiError(
                 "refused",
@@ -124,23 +126,23 @@ async def choose_proxy(service: Service, request: api.SetProxy) -> api.ProxyStat
 
 async def list_addresses(service: Service, _request: api.ListAddresses) -> list[api.KnownAddress]:
     """Return the address book."""
-    found = service.shell.core.snapshot().addresses
+    statuses = service.shell.core.snapshot().addresses
     if service.listeners is None:
-        found = tuple(
+        statuses = tuple(
             AddressStatus(
-                address=each.address,
-                peer=each.peer,
-                source=each.source,
-                autoconnect=each.autoconnect,
-                failures=each.failures,
+                address=saved.address,
+                peer=saved.peer,
+                source=saved.source,
+                autoconnect=saved.autoconnect,
+                failures=saved.failures,
                 next_at=None,
                 is_dialling=False,
                 last_error=None,
             )
-            for each in service.store.local.addresses()
+            for saved in service.store.local.addresses()
         )
     now = listening_time()
-    return [_describe_address(each, now) for each in found]
+    return [_describe_address(status, now) for status in statuses]
 
 
 def _describe_address(status: AddressStatus, now: float) -> api.KnownAddress:
@@ -164,7 +166,7 @@ async def disconnect(call: OwnCall) -> JsonValue:
     peer = cleaned if is_feed_id(cleaned) else parse_peer_address(text)[1]
     service = call.service
     before = service.shell.core.snapshot()
-    known = {each.peer for each in before.peers} | {each.peer for each in before.addresses}
+    known = {link.peer for link in before.peers} | {status.peer for status in before.addresses}
     if peer not in known:
         raise ApiError("not-found", N_("Not connected to {peer}.", peer=peer))
     service.shell.deliver(events.PeerDismissed(peer))
@@ -175,11 +177,11 @@ async def forget(call: OwnCall) -> JsonValue:
     """Remove an address from the address book, without disconnecting. Returns ``{address}``."""
     text = call.arg()
     service = call.service
-    known = {each.address: each.peer for each in service.store.local.addresses()}
-    known |= {each.address: each.peer for each in service.shell.core.snapshot().addresses}
+    known = {saved.address: saved.peer for saved in service.store.local.addresses()}
+    known |= {status.address: status.peer for status in service.shell.core.snapshot().addresses}
     known |= service.candidates.offered
-    named = (text.strip(), clean_pasted(text)) if isinstance(text, str) else ()
-    address = next((each for each in named if each in known), None)
+    spellings = (text.strip(), clean_pasted(text)) if isinstance(text, str) else ()
+    address = next((spelling for spelling in spellings if spelling in known), None)
     if address is None:
         raise ApiError(
             "not-found",
@@ -212,8 +214,8 @@ async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Exp
     del totals["links"], totals["candidates"]
     return api.Explanation(
         **totals,
-        links=[_explain(each, now, is_connected=True) for each in choices.links],
-        candidates=[_explain(each, now, is_connected=False) for each in choices.candidates],
+        links=[_explain(choice, now, is_connected=True) for choice in choices.links],
+        candidates=[_explain(choice, now, is_connected=False) for choice in choices.candidates],
         advice=advice,
         phrases=[phrase_json(describe_slots(choices)), phrase_json(advice)],
     )
@@ -230,7 +232,7 @@ def _explain(choice: Choice, now: float, *, is_connected: bool) -> api.Explained
         words=" ".join(sentences),
         phrases=api.ChoicePhrases(
             met=phrase_json(describe_source(choice.source)),
-            words=[phrase_json(each) for each in sentences],
+            words=[phrase_json(sentence) for sentence in sentences],
         ),
     )
 
@@ -269,8 +271,8 @@ async def save_setting(service: Service, request: api.SaveSetting) -> bool:
     else:
         await setter.parse([default if value is None else value]).call(OfflineClient(service))
     local = service.store.local
-    kept = None if value is None else local.setting(name)
-    await asyncio.wrap_future(local.set_setting(name, kept, is_durable=True))
+    applied_value = None if value is None else local.setting(name)
+    await asyncio.wrap_future(local.set_setting(name, applied_value, is_durable=True))
     return True
 
 

@@ -40,9 +40,9 @@ CLOCK_YEAR_MIN = 2026
 
 
 async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding]:
-    """Run all checks. That of the log runs in a thread, the others on the event loop.
+    """Run all checks. The check of the log runs in a thread, the others on the event loop.
 
-    With ``is_thorough`` it reads the whole log, which takes seconds per million messages.
+    ``is_thorough`` reads the whole log to find damage, which takes seconds per million messages.
     """
     findings: list[Finding] = []
     for check in (_versions, _apps, _tasks, _secret, _folder, _clock, _disk, _feed_limit):
@@ -60,7 +60,9 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
 
 def titles_of(service: Service) -> dict[str, str]:
     """Return the title of each check."""
-    checks = (check for each in service.features for check in (*each.checks, *each.health_checks))
+    checks = (
+        check for feature in service.features for check in (*feature.checks, *feature.health_checks)
+    )
     return TITLES | {check.name: check.title for check in checks}
 
 
@@ -78,24 +80,24 @@ async def _proxy(service: Service) -> list[Finding]:
     problem = await find_problem(service.route.proxy)
     if problem is None:
         return [Finding("proxy", "ok", N_("The proxy answers. All outgoing connections use it."))]
-    words = N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem))
+    message = N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem))
     remedy = N_("Start the proxy, correct its address, or run: lichen proxy off")
-    return [Finding("proxy", "fail", words, remedy)]
+    return [Finding("proxy", "fail", message, remedy)]
 
 
 def _versions(service: Service) -> Iterator[Finding]:
-    words = f"Lichen {__version__}, SQLite {apsw.sqlite_lib_version()}, {service.home.directory}"
-    yield Finding("version", "ok", words)
+    message = f"Lichen {__version__}, SQLite {apsw.sqlite_lib_version()}, {service.home.directory}"
+    yield Finding("version", "ok", message)
 
 
 def _apps(service: Service) -> Iterator[Finding]:
-    for each in left_out_of(service):
-        yield Finding("apps", "warn", each.words, each.remedy)
+    for left_out in left_out_of(service):
+        yield Finding("apps", "warn", left_out.words, left_out.remedy)
 
 
 def _tasks(service: Service) -> Iterator[Finding]:
-    for each in service.context.loops.problems():
-        yield Finding("tasks", "fail", each.error.message, each.error.hint)
+    for failure in service.context.loops.problems():
+        yield Finding("tasks", "fail", failure.error.message, failure.error.hint)
 
 
 def _secret(service: Service) -> Iterator[Finding]:
@@ -111,8 +113,8 @@ def _secret(service: Service) -> Iterator[Finding]:
         remedy = shell.join(restricting_command(path))
         yield Finding("secret", "fail", N_("Other users can read your secret file."), remedy)
     else:
-        words = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
-        yield Finding("secret", "ok", words)
+        message = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
+        yield Finding("secret", "ok", message)
 
 
 def _folder(service: Service) -> Iterator[Finding]:
@@ -131,7 +133,7 @@ def _clock(service: Service) -> Iterator[Finding]:
     if wrong:
         yield Finding("clock", "warn", wrong, N_("Correct its date and time."))
     if dated_ahead:
-        words = N_many(
+        message = N_many(
             "It is {time} UTC, and {n} of your newest messages is dated later than that.",
             "It is {time} UTC, and {n} of your newest messages are dated later than that.",
             dated_ahead,
@@ -141,7 +143,7 @@ def _clock(service: Service) -> Iterator[Finding]:
             "Check the date and time of this computer, and correct them if needed. Published "
             "messages keep their date; new ones will have the right one."
         )
-        yield Finding("clock", "warn", words, remedy)
+        yield Finding("clock", "warn", message, remedy)
     elif not wrong:
         yield Finding("clock", "ok", N_("It is {time} UTC.", time=now))
 
@@ -183,19 +185,19 @@ def free_bytes(service: Service) -> int:
 
 def _feed_limit(service: Service) -> Iterator[Finding]:
     if feeds := service.feed_limit.feeds():
-        words = N_many(
+        message = N_many(
             "{n} person has reached the limit; no more of their messages are fetched.",
             "{n} people have reached the limit; no more of their messages are fetched.",
             len(feeds),
         )
         remedy = N_("Follow them, raise the limit, or remove their messages. See: lichen storage")
-        yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
+        yield Finding("feed-limit", "warn", message, remedy, tuple(feeds))
 
 
 def _disk(service: Service) -> Iterator[Finding]:
     free = free_bytes(service)
     trouble = service.store.trouble
-    words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
+    message = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
     remedy = N_("Free up disk space; otherwise, nothing new can be stored.")
     if trouble is not None:
         failing = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
@@ -203,15 +205,15 @@ def _disk(service: Service) -> Iterator[Finding]:
             remedy = N_("Make the folder writable for you, or choose another one with --home.")
         yield Finding("disk", "fail", failing, REPAIR_HINT if trouble.reason in DAMAGES else remedy)
     elif free < FREE_BYTES_LOW:
-        yield Finding("disk", "warn", words, remedy)
+        yield Finding("disk", "warn", message, remedy)
     else:
-        yield Finding("disk", "ok", words)
+        yield Finding("disk", "ok", message)
 
 
 def _log(service: Service, *, is_thorough: bool) -> Iterator[Finding]:
     store = service.store
     forked = store.log.forked() - {service.keyring.id}  # _guard reports the own feed
-    words = N_(
+    message = N_(
         "Messages {messages}, people {feeds}.",
         messages=store.log.count(),
         feeds=len(store.log.clock()),
@@ -221,28 +223,28 @@ def _log(service: Service, *, is_thorough: bool) -> Iterator[Finding]:
         store.health.note_error(StoreReadFailed(DAMAGED))
     damage = damage or phrase_of(store.health.damage)
     if damage:
-        words = N_("Data on disk is damaged: {words}.", words=damage)
-        yield Finding("log", "fail", words, REPAIR_HINT)
+        message = N_("Data on disk is damaged: {words}.", words=damage)
+        yield Finding("log", "fail", message, REPAIR_HINT)
     elif forked:
         feeds = ", ".join(sorted(forked))
-        words = N_(
+        message = N_(
             "{count} Split in two, so new messages are not accepted: {feeds}.",
-            count=words,
+            count=message,
             feeds=feeds,
         )
         remedy = N_("Contact the person in another way; usually, two devices share a secret key.")
-        yield Finding("log", "warn", words, remedy)
+        yield Finding("log", "warn", message, remedy)
     else:
-        yield Finding("log", "ok", words)
+        yield Finding("log", "ok", message)
 
 
 def _signatures(service: Service) -> Iterator[Finding]:
     waiting = service.store.log.unaudited_count()
     if not waiting:
-        words = N_("Every signature is checked.")
+        message = N_("Every signature is checked.")
     else:
         pace = service.auditing()
-        words = N_many(
+        message = N_many(
             "{n} message is waiting for its signature check and is not passed on until then; "
             "{rate} are checked per second.",
             "{n} messages are waiting for their signature checks and are not passed on until "
@@ -250,13 +252,13 @@ def _signatures(service: Service) -> Iterator[Finding]:
             waiting,
             rate=0 if pace is None else round(pace.rate),
         )
-    yield Finding("signatures", "ok", words)
+    yield Finding("signatures", "ok", message)
 
 
 def _trust(service: Service) -> Iterator[Finding]:
     distrusted = distrusted_peers(service)
     if distrusted:
-        words = N_many(
+        message = N_many(
             "{n} computer once sent messages with invalid signatures. Since then, everything it "
             "sends is fully checked, so that nothing false gets in.",
             "{n} computers once sent messages with invalid signatures. Since then, everything they "
@@ -267,7 +269,7 @@ def _trust(service: Service) -> Iterator[Finding]:
             "They may have a faulty disk or program: tell them, and once it is fixed, trust "
             "them again: lichen trust ID. If you think it was on purpose, block them."
         )
-        yield Finding("trust", "warn", words, remedy, distrusted)
+        yield Finding("trust", "warn", message, remedy, distrusted)
 
 
 def distrusted_peers(service: Service) -> tuple[FeedId, ...]:
@@ -278,14 +280,17 @@ def distrusted_peers(service: Service) -> tuple[FeedId, ...]:
 
 
 def _views(service: Service) -> Iterator[Finding]:
-    failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
+    failed = [
+        Finding("views", "warn", *message_and_remedy)
+        for message_and_remedy in failed_folds(service)
+    ]
     yield from failed
     for progress in service.store.views.progress():
         if behind := progress.total - progress.folded:
-            words = N_(
+            message = N_(
                 "{view}: {count} messages are not indexed yet.", view=progress.title, count=behind
             )
-            yield Finding("views", "warn", words, N_("Wait: Lichen does this while it runs."))
+            yield Finding("views", "warn", message, N_("Wait: Lichen does this while it runs."))
             return
     if not failed:
         yield Finding("views", "ok", N_("All views are up to date."))
@@ -293,18 +298,18 @@ def _views(service: Service) -> Iterator[Finding]:
 
 def _blobs(service: Service) -> Iterator[Finding]:
     blobs = service.store.blobs
-    words = N_(
+    message = N_(
         "{count} pictures and other files, {size} MiB.",
         count=blobs.count,
         size=round(blobs.total_bytes / (1 << 20), 1),
     )
-    yield Finding("blobs", "ok", words)
+    yield Finding("blobs", "ok", message)
 
 
 def _guard(service: Service) -> Iterator[Finding]:
-    found = publishing_of(service.context)
-    verdict = {"paused": "fail", "allowed": "ok"}.get(found.state, "warn")
-    yield Finding("publishing", verdict, found.words, found.remedy)
+    publishing = publishing_of(service.context)
+    verdict = {"paused": "fail", "allowed": "ok"}.get(publishing.state, "warn")
+    yield Finding("publishing", verdict, publishing.words, publishing.remedy)
 
 
 def _network(service: Service) -> Iterator[Finding]:
@@ -318,31 +323,31 @@ def _network(service: Service) -> Iterator[Finding]:
     count = len(service.shell.core.snapshot().peers)
     addresses = ", ".join(service.listeners.addresses())
     if count:
-        words = N_many(
+        message = N_many(
             "{n} computer is connected. Reachable at {addresses}",
             "{n} computers are connected. Reachable at {addresses}",
             count,
             addresses=addresses,
         )
-        yield Finding("network", "ok", words)
+        yield Finding("network", "ok", message)
     elif hosted_count := count_hosted(service):
-        words = N_many(
+        message = N_many(
             "Hosting {n} neighbour. No other computer is connected. Reachable at {addresses}",
             "Hosting {n} neighbours. No other computer is connected. Reachable at {addresses}",
             hosted_count,
             addresses=addresses,
         )
-        yield Finding("network", "ok", words)
+        yield Finding("network", "ok", message)
     else:
-        words = N_("Nobody is connected. Reachable at {addresses}", addresses=addresses)
-        yield Finding("network", "warn", words, N_("Connect to somebody: lichen connect ADDRESS"))
+        message = N_("Nobody is connected. Reachable at {addresses}", addresses=addresses)
+        yield Finding("network", "warn", message, N_("Connect to somebody: lichen connect ADDRESS"))
 
 
 def _lan(service: Service) -> Iterator[Finding]:
     status = service.lan
-    for words in status.problems:
+    for problem in status.problems:
         remedy = N_("Fix that, or turn local discovery off: lichen lan off")
-        yield Finding("lan", "warn", words, remedy)
+        yield Finding("lan", "warn", problem, remedy)
     if not status.problems and service.home.server_kind != "pub":
         yield Finding("lan", "ok", _LAN_WORDS[status.choice])
 

@@ -103,4 +103,8 @@ FLAGS: dict[str, dict[str, str]] = {
     "social.subscribe": {"subscribe": "subscribed", "unsubscribe": "subscribed: false"},
     "social.vote": {"undo": "value: 0"},
 }
-"""What does the work of each flag: a member, a member with its JSON value, or a whole call."""
+"""By method and flag, what a caller must send to get the effect of the flag.
+
+That is a member (``text``), a member with its JSON value (``hidden: false``), or a whole call
+(``moderation.remove {id}``).
+"""

@@ -29,7 +29,7 @@ def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "p
 
 
 def backlog_of(service: Service) -> Literal["circles", "views"] | None:
-    """Return what a peer has yet to complete, if that takes a while."""
+    """Return ``circles`` while catching up on circles, ``views`` while indexing, or None."""
     if service.context.catch_up.progress is not None:
         return "circles"
     return "views" if health_of(service.store, needs_views=True) == "indexing" else None
@@ -38,12 +38,12 @@ def backlog_of(service: Service) -> Literal["circles", "views"] | None:
 def disk_problem(store: Store) -> Problem | None:
     """Return the damage that the store has found, or else why its writes fail, or None."""
     if damage := store.health.damage:
-        words = N_("Data on disk is damaged: {words}.", words=phrase_of(damage))
+        message = N_("Data on disk is damaged: {words}.", words=phrase_of(damage))
     elif (trouble := store.trouble) is not None:
-        words = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
+        message = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
     else:
         return None
-    return Problem.of("disk", ApiError("failed", words, N_("For a remedy, run: lichen doctor")))
+    return Problem.of("disk", ApiError("failed", message, N_("For a remedy, run: lichen doctor")))
 
 
 def _problems_by_feature(service: Service) -> dict[str, Any]:
@@ -57,13 +57,13 @@ def _problems_by_feature(service: Service) -> dict[str, Any]:
 def _other_problems(service: Service) -> tuple[Problem, ...]:
     return tuple(
         Problem.of(
-            each.check,
-            ApiError("failed", each.words, each.remedy),
-            is_failure=each.verdict == "fail",
+            finding.check,
+            ApiError("failed", finding.words, finding.remedy),
+            is_failure=finding.verdict == "fail",
         )
         for feature in service.features
         for check in feature.health_checks
-        for each in check.run(service)
+        for finding in check.run(service)
     )
 
 
@@ -73,10 +73,10 @@ async def get_health(service: Service, request: GetHealth) -> Health:
     pause = Pause.of(service.store.pause) if status == "paused" else None
     problems = _problems_by_feature(service)
     if failures := service.context.loops.problems():
-        problems["tasks"] = tuple(Problem.of("tasks", each.error) for each in failures)
+        problems["tasks"] = tuple(Problem.of("tasks", failure.error) for failure in failures)
     if others := _other_problems(service):
         problems["problems"] = others
-    has_failure = any(each.is_failure for found in problems.values() for each in found)
+    has_failure = any(problem.is_failure for group in problems.values() for problem in group)
     return Health(
         status="failing" if has_failure and status != "paused" else status,
         paused=pause or UNSET,

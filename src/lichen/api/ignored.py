@@ -14,7 +14,12 @@ Members = list[tuple[str, JsonValue]]
 
 
 class Ignored(NamedTuple):
-    """Unknown ``members``, the ``query`` of a URL, and ``bare`` arguments that have no place."""
+    """The parts of a call that its method does not read, each as a name and a value.
+
+    ``members`` are those that the method does not declare. ``query`` has the parameters of the URL
+    that differ from the arguments. ``bare`` has the arguments outside an object that fill no
+    positional member.
+    """
 
     members: Members
     query: Members
@@ -24,14 +29,18 @@ class Ignored(NamedTuple):
 def ignored_in(name: str, method: Method, call: Call) -> Ignored:
     """Return what a method would ignore. For an untyped one, every bare argument counts."""
     declared = declared_by(name, method)
-    members = [each for each in _members(name, call.args) if each[0] not in declared]
+    members = [member for member in _members(name, call.args) if member[0] not in declared]
     bare: Members = [
         (N_("argument {number}", number=index + 1), call.args[index])
         for index in _surplus(method, call.args)
         if call.args[index] not in (None, "", [])
     ]
     sent = members_in(call.args, getattr(method.request, "POSITIONAL", ()))
-    query = [each for each in getattr(call, "query", ()) if sent.get(each[0]) != each[1]]
+    query = [
+        parameter
+        for parameter in getattr(call, "query", ())
+        if sent.get(parameter[0]) != parameter[1]
+    ]
     return Ignored(members, query, bare)
 
 
@@ -49,25 +58,25 @@ def texts_in(value: JsonValue) -> Iterator[str]:
     """Yield the strings in a value, at any depth."""
     waiting = [value]
     while waiting:
-        each = waiting.pop()
-        if isinstance(each, str):
-            yield each
-        elif isinstance(each, list | dict):
-            waiting += each.values() if isinstance(each, dict) else each
+        part = waiting.pop()
+        if isinstance(part, str):
+            yield part
+        elif isinstance(part, list | dict):
+            waiting += part.values() if isinstance(part, dict) else part
 
 
 def _members(name: str, args: Sequence[JsonValue]) -> Members:
     """Return the members of a call, without a content, which is signed as given."""
-    objects = [each for each in args if isinstance(each, dict)]
+    objects = [arg for arg in args if isinstance(arg, dict)]
     if name in publishers.RAW and objects:
         beside = objects[0].items() if is_wrapper(objects[0]) else ()
         objects[0] = {key: value for key, value in beside if key not in {"content", "recps"}}
-    return [member for each in objects for member in each.items()]
+    return [member for options in objects for member in options.items()]
 
 
 def _surplus(method: Method, args: Sequence[JsonValue]) -> list[int]:
-    """Return the indexes of the bare arguments that have no place."""
-    indexes = [index for index, each in enumerate(args) if not isinstance(each, dict)]
+    """Return the indexes of the bare arguments that fill no positional member of the request."""
+    indexes = [index for index, arg in enumerate(args) if not isinstance(arg, dict)]
     if method.request is None:
         return indexes
     kind = cast("type[BaseRequest[object]]", method.request)
@@ -76,8 +85,8 @@ def _surplus(method: Method, args: Sequence[JsonValue]) -> list[int]:
     overridden = [index for index, member in placed if members[member] != args[index]]
     surplus = {*overridden, *indexes[len(kind.POSITIONAL) :]}
     # A request with a ``parse`` of its own may read more than it declares.
-    kept = [each for index, each in enumerate(args) if index not in surplus]
-    return sorted(surplus) if surplus and _is_same(kind, args, kept) else []
+    placed_args = [arg for index, arg in enumerate(args) if index not in surplus]
+    return sorted(surplus) if surplus and _is_same(kind, args, placed_args) else []
 
 
 def _is_same(

@@ -46,12 +46,12 @@ async def manifest(call: OwnCall) -> JsonValue:
     tree: dict[str, JsonValue] = {}
     for name, method in sorted(call.service.methods.items()):
         *parents, last = name.split(".")
-        place = tree
+        branch = tree
         for parent in parents:
-            inner = place.setdefault(parent, {})
+            inner = branch.setdefault(parent, {})
             assert isinstance(inner, dict), "no method is named like a group of methods"
-            place = inner
-        place[last] = method.kind
+            branch = inner
+        branch[last] = method.kind
     return tree
 
 
@@ -109,8 +109,12 @@ async def get(call: OwnCall) -> Item:
     is_private = options.get("private") is True
     has_key = is_private and options.get("unbox")
     link = parse_unbox_link(f"{wanted}?unbox={options['unbox']}" if has_key else str(wanted))
-    if type(wanted) is int and 0 < wanted <= log.last_no and (found := log.at_numbers([wanted])):
-        return Encoded(encode_for_program(log, found[0]))
+    if (
+        type(wanted) is int
+        and 0 < wanted <= log.last_no
+        and (at_position := log.at_numbers([wanted]))
+    ):
+        return Encoded(encode_for_program(log, at_position[0]))
     try:
         stored = find_message(call, link.target if link else wanted)
     except ApiError as error:
@@ -187,11 +191,11 @@ async def get_hops(service: Service, _request: GetHops) -> dict[FeedId, Number]:
 
 async def graph(call: OwnCall) -> JsonValue:
     """Return ``{SOURCE: {DEST: value}}``, where 1 is a follow, -1 a block and -2 neither."""
-    found: dict[str, dict[str, JsonValue]] = {}
+    edges: dict[str, dict[str, JsonValue]] = {}
     # In a thread, because it waits for the view.
     for contact in await asyncio.to_thread(call.service.store.contacts):
-        found.setdefault(contact.source, {})[contact.target] = contact.value
-    return {**found}
+        edges.setdefault(contact.source, {})[contact.target] = contact.value
+    return {**edges}
 
 
 METHODS: dict[str, Method] = {

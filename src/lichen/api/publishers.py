@@ -8,9 +8,9 @@ from collections.abc import Collection
 from lichen.words import N_
 
 RAW = frozenset({"publish", "private.publish"})
-"""Their first argument is a content."""
+"""The methods whose first argument is a content."""
 TAKE_RECPS = RAW | {"git.create"}
-"""These encrypt for ``recps``, so an error about it needs no other call."""
+"""The methods that encrypt for ``recps``, so an error about it recommends no other call."""
 UNTYPED: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(RAW, ()),
     "blobs.add": (),
@@ -20,7 +20,7 @@ UNTYPED: dict[str, tuple[str, ...]] = {
 }
 """The untyped methods that publish, each with its members that only look like wishes."""
 WITH_MARKS = frozenset({"market.add", "market.step", "moderation.block", "moderation.remove"})
-"""Beside their encrypted message, these may update a public offer or end a public block."""
+"""The methods that may update a public offer or end a public block beside an encrypted message."""
 
 _BY_PREFIX = {
     "activity": "setThread",
@@ -53,7 +53,10 @@ _BY_PREFIX = {
 PUBLISHING = frozenset(UNTYPED) | {
     f"{prefix}.{name}" for prefix, names in _BY_PREFIX.items() for name in names.split()
 }
-"""These refuse a dry run before they begin, since many change something before they sign."""
+"""The methods that publish.
+
+They refuse an unsupported dry run before they begin, since many change something before they sign.
+"""
 
 _WRITE = "private.write {people, text}; groups.write {group, text}"
 _ATTACH = "blobs.attach {path, private: true}"

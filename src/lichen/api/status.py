@@ -74,7 +74,7 @@ def _network_state(service: Service) -> api.NetworkState:
             api.StagedRow(seen.peer, seen.address, seen.is_verified, seen.seen_at)
             for seen in core.staged
         ],
-        addresses=[api.DialledAddress(**asdict(each)) for each in core.addresses],
+        addresses=[api.DialledAddress(**asdict(status)) for status in core.addresses],
         close_reasons=service.shell.close_reasons,
     )
     return api.NetworkState(**members)

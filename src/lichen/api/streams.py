@@ -44,10 +44,10 @@ def create_log_stream(service: Service, request: api.LogStream) -> Messages:
 
     def fetch(page: LogPage) -> list[Stored]:
         if page.newest_first:
-            found = log.before(page.before, page.limit)
-            return [stored for stored in found if stored.received_no > page.after]
-        found = log.since(page.after, page.limit)
-        return [stored for stored in found if stored.received_no < page.before]
+            messages = log.before(page.before, page.limit)
+            return [stored for stored in messages if stored.received_no > page.after]
+        messages = log.since(page.after, page.limit)
+        return [stored for stored in messages if stored.received_no < page.before]
 
     return _stream(service, request, fetch, is_folded=False)
 
@@ -74,15 +74,15 @@ async def _stream(
         page = replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
         read = partial(_read, service, request, partial(fetch, page))
         if is_folded:
-            found = await _from_index(service, request, page, read)
+            messages = await _from_index(service, request, page, read)
         else:
-            found = await _run(read, is_quick=is_caught_up and not request.private)
-        for stored in found:
+            messages = await _run(read, is_quick=is_caught_up and not request.private)
+        for stored in messages:
             yield _encode(request, service.store.log, stored)
-        left -= len(found)
-        is_caught_up = len(found) < limits.SHORT_RUN if is_caught_up else not found
-        if found:
-            page = _next_page(page, found[-1])
+        left -= len(messages)
+        is_caught_up = len(messages) < limits.SHORT_RUN if is_caught_up else not messages
+        if messages:
+            page = _next_page(page, messages[-1])
         elif request.live:
             await growth.wait()
         else:
@@ -95,10 +95,11 @@ async def _from_index[Found](
     page: LogPage,
     read: Callable[[], Found],
 ) -> Found:
-    """Wait for the views, and read. A request for the newest few waits only for those.
+    """Return the result of ``read`` once the views have indexed enough of the log.
 
-    Any other waits for the whole index: a reader that continues after its last number would miss
-    earlier messages that are indexed later.
+    A newest-first request with a limit waits only for the newest messages. Any other waits for the
+    whole index: a reader that continues after its last number would miss earlier messages that are
+    indexed later.
     """
     store = service.store
     if page.newest_first and _limit(request) != EVERYTHING:
@@ -107,16 +108,16 @@ async def _from_index[Found](
     while True:
         last = store.log.last_no
         await asyncio.wrap_future(store.wait_folded())
-        found = await asyncio.to_thread(store.views.if_shown, IndexView.name, last, read)
-        if found is not None:
-            return found
+        rows = await asyncio.to_thread(store.views.if_shown, IndexView.name, last, read)
+        if rows is not None:
+            return rows
 
 
 def _read(
     service: Service, request: api.MessageStream, fetch: Callable[[], list[Stored]]
 ) -> list[Stored]:
     keyring = service.keyring
-    return [open_stored(keyring, each) for each in fetch()] if request.private else fetch()
+    return [open_stored(keyring, stored) for stored in fetch()] if request.private else fetch()
 
 
 async def _run[Found](read: Callable[[], Found], *, is_quick: bool) -> Found:
@@ -177,18 +178,18 @@ async def _stream_feed(
         start = max(first, last - count + 1) if is_reverse else first
         end = min(last, start + count - 1)
         read = partial(_read, service, request, partial(log.run, feed, start, end, EVERYTHING))
-        found = await _run(read, is_quick=is_caught_up and not request.private)
-        is_caught_up = len(found) < limits.SHORT_RUN if is_caught_up else not found
-        for stored in reversed(found) if is_reverse else found:
+        messages = await _run(read, is_quick=is_caught_up and not request.private)
+        is_caught_up = len(messages) < limits.SHORT_RUN if is_caught_up else not messages
+        for stored in reversed(messages) if is_reverse else messages:
             yield _encode(request, log, stored)
-        left -= len(found)
+        left -= len(messages)
         if is_reverse:
             last = start - 1
         else:
-            first += len(found)
-        if first > last or not (found or request.live):
+            first += len(messages)
+        if first > last or not (messages or request.live):
             return
-        if not found:
+        if not messages:
             await growth.wait()
 
 
@@ -203,11 +204,11 @@ async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.
     page = LogPage(newest_first=request.reverse)
     left = _limit(request)
     while left and (
-        found := await _from_index(
+        page_links := await _from_index(
             service, request, page, partial(store.views.links_to, target, page)
         )
     ):
-        for link in found:
+        for link in page_links:
             stored = link.source
             if (author not in {None, "@", stored.author}) or rel not in {None, link.rel}:
                 continue
@@ -222,7 +223,7 @@ async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.
                 value=msgspec.json.decode(stored.data) if request.values else msgspec.UNSET,
                 audited=msgspec.UNSET if store.log.is_checked(stored) else False,
             )
-        page = _next_page(page, found[-1].source)
+        page = _next_page(page, page_links[-1].source)
 
 
 def _next_page(page: LogPage, last: Stored) -> LogPage:
@@ -248,8 +249,8 @@ def _finite(bound: float) -> float:
 def parse_feed_id(value: JsonValue) -> FeedId:
     """Return a value as a feed id. Raises ApiError."""
     if not is_feed_id(value):
-        words = N_("{id} is not a feed id.", id=repr(value))
-        raise ApiError("usage", words, N_("Expected format: @…=.ed25519"))
+        message = N_("{id} is not a feed id.", id=repr(value))
+        raise ApiError("usage", message, N_("Expected format: @…=.ed25519"))
     return value
 
 

@@ -97,21 +97,21 @@ def all_tokens(local: Local) -> list[Token]:
 def find_token(local: Local, secret: str, now_s: float) -> Token | None:
     """Return the token of a secret; None if it is unknown, revoked or expired."""
     digest = _digest(secret)
-    valid = (each for each in all_tokens(local) if not each.is_expired(now_s))
-    return next((each for each in valid if each.digest == digest), None)
+    valid = (token for token in all_tokens(local) if not token.is_expired(now_s))
+    return next((token for token in valid if token.digest == digest), None)
 
 
 def watch_token(local: Local, token: Token) -> Callable[[float], bool]:
     """Return a predicate for the token's validity at a time, cheap enough to call for each item."""
     seen = None
-    is_kept = False
+    is_saved = False
 
     def is_valid(now_s: float) -> bool:
-        nonlocal seen, is_kept
+        nonlocal seen, is_saved
         if (stored := local.setting(SETTING)) is not seen:
             seen = stored
-            is_kept = token in all_tokens(local)
-        return is_kept and not token.is_expired(now_s)
+            is_saved = token in all_tokens(local)
+        return is_saved and not token.is_expired(now_s)
 
     return is_valid
 
@@ -120,16 +120,16 @@ async def create_token(
     local: Local, name: str, now_s: float, scopes: Iterable[str], lifetime_s: float | None = None
 ) -> tuple[str, Token]:
     """Create a token, and return its secret and the token. Raises ApiError."""
-    name, kept = clean_line(name, NAME_CHARACTERS_MAX), all_tokens(local)
+    name, existing = clean_line(name, NAME_CHARACTERS_MAX), all_tokens(local)
     if not name:
         raise ApiError("usage", N_("Enter a name for the token."))
-    if any(each.name == name for each in kept):
+    if any(other.name == name for other in existing):
         raise ApiError(
             "usage",
             N_("A token with this name already exists."),
             N_("Revoke it, or choose another name."),
         )
-    if len(kept) >= TOKENS_MAX:
+    if len(existing) >= TOKENS_MAX:
         raise ApiError("limit", N_("There are {n} tokens. Revoke one first.", n=TOKENS_MAX))
     if lifetime_s is not None and not 0 < lifetime_s <= LIFETIME_S_MAX:
         raise ApiError("usage", N_("A token must expire in the next 100 years, or never."))
@@ -137,7 +137,7 @@ async def create_token(
     parsed = tuple(dict.fromkeys(map(_parse_scope, scopes))) or (READ,)
     token = Token(_digest(secret), name, now_s, parsed, lifetime_s and now_s + lifetime_s)
     try:
-        await _save(local, [*kept, token])
+        await _save(local, [*existing, token])
     except NotSaved as error:  # nobody gets the secret, so the token must not appear later
         with suppress(NotSaved):
             await revoke_token(local, token.digest)
@@ -146,12 +146,12 @@ async def create_token(
 
 
 def _parse_scope(text: str) -> str:
-    word, colon, kind = (part.strip() for part in text.partition(":"))
-    word = word.lower()
-    if word == CALL and kind in CALLS:
+    base_scope, colon, kind = (part.strip() for part in text.partition(":"))
+    base_scope = base_scope.lower()
+    if base_scope == CALL and kind in CALLS:
         return f"{CALL}:{kind}"
-    if (word == PUBLISH and kind and kind.isprintable()) if colon else word in SCOPES:
-        return word + colon + kind
+    if (base_scope == PUBLISH and kind and kind.isprintable()) if colon else base_scope in SCOPES:
+        return base_scope + colon + kind
     known = (*SCOPES, f"{PUBLISH}:TYPE", *(f"{CALL}:{name}" for name in CALLS))
     raise ApiError(
         "usage",
@@ -173,7 +173,7 @@ def token_named(local: Local, name: str) -> Token:
 
 async def revoke_token(local: Local, digest: str) -> None:
     """Revoke a token, durably."""
-    await _save(local, [each for each in all_tokens(local) if each.digest != digest])
+    await _save(local, [token for token in all_tokens(local) if token.digest != digest])
 
 
 async def _save(local: Local, tokens: list[Token]) -> None:

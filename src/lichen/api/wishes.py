@@ -47,7 +47,10 @@ _FALSE = (False, "false")  # the command line of ssb-server sends text
 
 
 class Flag(NamedTuple):
-    """A member that is named like a flag. ``right`` does its work, as in ``FLAGS``."""
+    """A member of a call that is named like a flag of the method's command.
+
+    ``right`` is what the caller must send instead, in the notation of ``FLAGS``.
+    """
 
     member: str
     value: JsonValue
@@ -55,9 +58,10 @@ class Flag(NamedTuple):
 
 
 def heeded(name: str, method: Method) -> Method:
-    """Return a method that ignores no wish.
+    """Return the method, wrapped so that it refuses a call instead of ignoring a wish.
 
-    Any other untyped method is left alone, since nothing tells which members it reads.
+    A method that always only reads is returned as it is. So is an untyped one outside
+    ``publishers.UNTYPED``, since nothing tells which members it reads.
     """
     is_known = method.request is not None or name in publishers.UNTYPED
     if method.reads == "always" or not is_known:
@@ -79,14 +83,17 @@ def _word(member: str) -> str:
 
 
 def _is_wish(member: str, value: JsonValue) -> bool:
-    word = _word(member)
-    if word == "visibility":
+    plain_name = _word(member)
+    if plain_name == "visibility":
         return value in ("private", "direct")
-    if word == PUBLIC:
+    if plain_name == PUBLIC:
         return value in _FALSE
-    if word in {"people", "person"}:  # a number is a count, and an object says whom names mention
+    if plain_name in {
+        "people",
+        "person",
+    }:  # a number is a count, and an object says whom names mention
         return isinstance(value, list | str) and _asks(value)
-    return (word == DRY_RUN or word in PRIVACY) and _asks(value)
+    return (plain_name == DRY_RUN or plain_name in PRIVACY) and _asks(value)
 
 
 def _asks(value: JsonValue) -> bool:
@@ -104,15 +111,15 @@ def _flags(name: str, method: Method, unknown: Members) -> list[Flag]:
     if not (unknown and is_typed_publisher):
         return []
     listed = {_word(flag): right for flag, right in FLAGS.get(name, {}).items()}
-    spellings = {_word(each): each for each in declared}
-    found = []
+    spellings = {_word(declared_name): declared_name for declared_name in declared}
+    flags = []
     for member, value in unknown:
         right = listed.get(_word(member))
         if right is None and {"-", "_"} & {*member} and not _is_wish(member, value):
             right = spellings.get(_word(member))
         if right:
-            found.append(Flag(member, value, right))
-    return found
+            flags.append(Flag(member, value, right))
+    return flags
 
 
 def _refuse_flags(name: str, method: Method, call: Call, flags: Sequence[Flag]) -> None:
@@ -156,12 +163,12 @@ async def _run_heeding(
         raise wishes.other_call
     try:
         async with aclosing(method.run(call)) as items:
-            while found := await _step(items, wishes):
+            while next_items := await _step(items, wishes):
                 if is_dry_run:
-                    wishes.judge(_contents_of(method, found[0]))
+                    wishes.judge(_contents_of(method, next_items[0]))
                 if method.kind == "async":  # its caller may ask for no second item
                     wishes.end()
-                yield found[0]
+                yield next_items[0]
     except ApiError as error:
         wishes.end()
         if "recps" in sent and _is_bare_refusal(name, error):
@@ -172,17 +179,20 @@ async def _run_heeding(
 
 
 def _is_bare_refusal(name: str, error: ApiError) -> bool:
-    """Return whether a method has refused recipients in its own words, and names no way on."""
+    """Return whether an error refuses recipients, and lacks a hint at the call to make instead."""
     names_them = "recps" in error.message or "recipients" in error.message
     return names_them and not error.hint and name not in publishers.TAKE_RECPS
 
 
 async def _step(items: AsyncGenerator[Item], wishes: Wishes) -> list[Item]:
-    """Return the next item, or none at the end. The caller runs unrestricted in between."""
-    found = []
+    """Return a list with the next item, or an empty list at the end.
+
+    The wishes are enforced only during this step, not while the caller runs between two steps.
+    """
+    next_items = []
     try:
         with heeding(wishes):
-            found.append(await anext(items))
+            next_items.append(await anext(items))
     except StopAsyncIteration:
         pass
     except ApiError:
@@ -190,7 +200,7 @@ async def _step(items: AsyncGenerator[Item], wishes: Wishes) -> list[Item]:
             raise
     if wishes.raised is not None:
         raise wishes.raised
-    return found
+    return next_items
 
 
 def _contents_of(method: Method, result: Item) -> Sequence[JsonValue]:
@@ -211,19 +221,23 @@ async def _wishes(
     wishes = Wishes(allows_marks=name in publishers.WITH_MARKS)
     wishes.other_call = _other_call(name, method, ignored, read)
     for member, value in ignored.members + ignored.query:
-        word = _word(member)
+        plain_name = _word(member)
         if _holds_private_id(peer, value):
             wishes.privacy = _not_private(name, member)
-        if word == DRY_RUN or not _is_wish(member, value):
+        if plain_name == DRY_RUN or not _is_wish(member, value):
             continue
-        is_repeated = any({*texts_in(value)} == {*texts_in(each)} for each in read.values())
+        is_repeated = any(
+            {*texts_in(value)} == {*texts_in(read_value)} for read_value in read.values()
+        )
         # ``person`` may only say whom the call is about, as in a follow.
-        if (word == "person" and is_repeated) or await _is_public_circle(peer, word, value):
+        if (plain_name == "person" and is_repeated) or await _is_public_circle(
+            peer, plain_name, value
+        ):
             continue
         wishes.privacy = _not_private(name, member)
-        if not is_repeated and (named := await _named(peer, word, value)):
+        if not is_repeated and (named_readers := await _named(peer, plain_name, value)):
             refusal = _other_readers(name, method, member)
-            wishes.readers.append(Readers(partial(_are_same_readers, peer, named), refusal))
+            wishes.readers.append(Readers(partial(_are_same_readers, peer, named_readers), refusal))
     for member, value in ignored.bare:
         if _holds_private_id(peer, value) or any(map(is_feed_id, texts_in(value))):
             wishes.privacy = _not_private(name, member)
@@ -233,7 +247,7 @@ async def _wishes(
 def _other_call(
     name: str, method: Method, ignored: Ignored, read: Mapping[str, JsonValue]
 ) -> ApiError | None:
-    """Return the refusal of a call that must sign nothing at all."""
+    """Return the error for a call that must sign nothing at all, or None for any other call."""
     declared = declared_by(name, method)
     for member, value in ignored.query:
         if member in declared and (_asks(value) or member != "dryRun"):
@@ -245,7 +259,9 @@ def _other_call(
             return ApiError("usage", _would_ignore(name, member), hint)
     # ssb-server ignores surplus arguments, and the callers of its methods may rely on that.
     if ignored.bare and method.request:
-        hint = _instead(name, ", ".join(each for each in declared if each != "recps"))
+        hint = _instead(
+            name, ", ".join(declared_name for declared_name in declared if declared_name != "recps")
+        )
         return ApiError("usage", _would_ignore(name, ignored.bare[0][0]), hint)
     return None
 
@@ -259,37 +275,37 @@ def _holds_private_id(peer: Peer, value: JsonValue) -> bool:
     return False
 
 
-async def _is_public_circle(peer: Peer, word: str, value: JsonValue) -> bool:
+async def _is_public_circle(peer: Peer, plain_name: str, value: JsonValue) -> bool:
     with suppress(ApiError):
-        if word in CIRCLE and isinstance(value, str):
+        if plain_name in CIRCLE and isinstance(value, str):
             return (await peer.circles.find(value)).group is None
     return False
 
 
-async def _named(peer: Peer, word: str, value: JsonValue) -> JsonValue:
+async def _named(peer: Peer, plain_name: str, value: JsonValue) -> JsonValue:
     """Return the people or the private group that a member names, if any."""
-    if word in PEOPLE:
+    if plain_name in PEOPLE:
         return value if any(texts_in(value)) else None
     if is_cloaked_id(value):
         return value
     with suppress(ApiError):
-        if word in GROUP | CIRCLE and isinstance(value, str):
+        if plain_name in GROUP | CIRCLE and isinstance(value, str):
             return (await peer.circles.find(value)).group
     return None
 
 
-def _are_same_readers(peer: Peer, named: JsonValue, recps: JsonValue) -> bool:
-    return _readers(peer, named) == _readers(peer, recps)
+def _are_same_readers(peer: Peer, named_readers: JsonValue, recps: JsonValue) -> bool:
+    return _readers(peer, named_readers) == _readers(peer, recps)
 
 
 def _readers(peer: Peer, recps: JsonValue) -> set[str]:
     """Return the owner and these people, with each group replaced by its readers."""
-    found: set[str] = {peer.id}
-    for each in recps if isinstance(recps, list) else [recps]:
-        text = str(each.get("link") if isinstance(each, dict) else each)
+    readers: set[str] = {peer.id}
+    for recipient in recps if isinstance(recps, list) else [recps]:
+        text = str(recipient.get("link") if isinstance(recipient, dict) else recipient)
         group = peer.groups.get(text) if is_cloaked_id(text) else None
-        found.update(group.readers if group else [text])
-    return found
+        readers.update(group.readers if group else [text])
+    return readers
 
 
 def _other_readers(name: str, method: Method, member: str) -> ApiError:
@@ -300,10 +316,10 @@ def _other_readers(name: str, method: Method, member: str) -> ApiError:
 
 
 def _not_private(name: str, member: str) -> ApiError:
-    words = N_(
+    message = N_(
         "{method} would ignore {member} and publish without encryption.", method=name, member=member
     )
-    return ApiError("usage", words, publishers.private_call(name))
+    return ApiError("usage", message, publishers.private_call(name))
 
 
 def _instead(name: str, right: str) -> str:

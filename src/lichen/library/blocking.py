@@ -22,8 +22,8 @@ def _waiting[T, **P](
     method: Callable[Concatenate[library.Client, P], Awaitable[T]],
 ) -> Callable[Concatenate[Client, P], T]:
     @wraps(method)
-    def wait(client: Client, /, *args: P.args, **named: P.kwargs) -> T:
-        return client.run(lambda inner: method(inner, *args, **named))
+    def wait(client: Client, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return client.run(lambda inner: method(inner, *args, **kwargs))
 
     return wait
 
@@ -32,8 +32,8 @@ def _iterating[T, **P](
     method: Callable[Concatenate[library.Client, P], library.Stream[T]],
 ) -> Callable[Concatenate[Client, P], Generator[T]]:
     @wraps(method)
-    def iterate(client: Client, /, *args: P.args, **named: P.kwargs) -> Generator[T]:
-        stream = method(client._inner, *args, **named)
+    def iterate(client: Client, /, *args: P.args, **kwargs: P.kwargs) -> Generator[T]:
+        stream = method(client._inner, *args, **kwargs)
         try:
             with suppress(StopAsyncIteration):
                 while True:
@@ -105,8 +105,8 @@ class Client:
 
 def _in_thread[**P](make: Callable[P, _Opening]) -> Callable[P, AbstractContextManager[Client]]:
     @contextmanager
-    def opened(*args: P.args, **named: P.kwargs) -> Iterator[Client]:
-        opening = make(*args, **named)
+    def opened(*args: P.args, **kwargs: P.kwargs) -> Iterator[Client]:
+        opening = make(*args, **kwargs)
         ready: Future[Client] = Future()
         loop = asyncio.new_event_loop()
         task = loop.create_task(_hold(opening, ready))

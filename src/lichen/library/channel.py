@@ -163,7 +163,10 @@ class Call:
         self._error: LichenError | None = None
 
     async def has_item(self, timeout_s: float) -> bool:
-        """Wait for an item or the end. An error is raised after the items that came before it."""
+        """Wait for an item or the end; return False at the end.
+
+        An error is raised after the items that came before it.
+        """
         if not self._unread:
             await self._wait(lambda: bool(self._unread), timeout_s)
         if not self._unread and self._error is not None:
@@ -227,8 +230,8 @@ class Call:
         self._changed.set()
         if self._unread_bytes > UNREAD_BYTES_MAX:
             self.end()
-            words = f"{self._name}: too much is unread. Give this stream a connection of its own."
-            self._finish(OverrunError(words))
+            message = f"{self._name}: too much is unread. Give this stream a connection of its own."
+            self._finish(OverrunError(message))
         elif self._unread_bytes > UNREAD_BYTES_HIGH:
             self._channel._lagging.add(self)
             self._channel._pace()

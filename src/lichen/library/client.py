@@ -85,11 +85,11 @@ class Client(Calls):
         """Publish in order. Lichen stores all or none; other servers get them one at a time."""
         batch = [_checked(content) for content in contents]
         try:
-            made = await self.call_as(list[_Published], "lichen.publishMany", batch)
+            published = await self.call_as(list[_Published], "lichen.publishMany", batch)
         except MissingMethodError:
             return [(await self.publish(content)).key for content in batch]
         _warn_of_empty_object(batch)
-        return [each.key for each in made]
+        return [message.key for message in published]
 
     async def follow(self, feed: str, *, following: bool = True) -> Message:
         """Follow a feed, or stop following it. Either also ends a block."""
@@ -186,9 +186,13 @@ class Client(Calls):
     ) -> Stream[Message]:
         """Stream from the first of one or two calls that the server offers."""
 
-        def later(name: str, its: Mapping[str, object]) -> Callable[[], Call]:
-            given = {key: value for key, value in {**its, **options}.items() if value is not None}
-            return self._later(name, CallKind.SOURCE, (given | {"keys": True, "old": True},))
+        def later(name: str, call_options: Mapping[str, object]) -> Callable[[], Call]:
+            sent_options = {
+                key: value
+                for key, value in {**call_options, **options}.items()
+                if value is not None
+            }
+            return self._later(name, CallKind.SOURCE, (sent_options | {"keys": True, "old": True},))
 
         def skips(item: Item) -> bool:
             if item == {"sync": True}:

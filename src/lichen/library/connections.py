@@ -139,13 +139,13 @@ async def _open_address(
     failure: OSError | ValueError = OSError()
     for transport, part in parts:
         try:
-            places = await transport.look_up(part)
+            socket_addresses = await transport.look_up(part)
         except (OSError, ValueError) as error:
-            places = []
+            socket_addresses = []
             failure = error
-        for place in places:
+        for socket_address in socket_addresses:
             try:
-                channel = await _open(keyring.open_connection(first.key), place.connect)
+                channel = await _open(keyring.open_connection(first.key), socket_address.connect)
             except OSError as error:
                 failure = error
             else:
@@ -176,7 +176,7 @@ def _read_secret(path: Path) -> Identity:
         raise ConnectError(f"The secret file {path} cannot be used: {error}") from error
 
 
-def _failed(place: str, error: OSError | ValueError) -> ConnectError:
+def _failed(address: str, error: OSError | ValueError) -> ConnectError:
     from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (imports the store)
 
-    return ConnectError(f"No connection to {place}: {explain_failure(dial_reason(error))}.")
+    return ConnectError(f"No connection to {address}: {explain_failure(dial_reason(error))}.")

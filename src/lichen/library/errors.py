@@ -8,7 +8,7 @@ _match_missing = re.compile(
     r"method:.* is not in list of allowed methods|no (?:async|sync|source|sink|duplex):"
 ).match
 _NO_BLOB = "could not get blob"
-"""JavaScript servers give these errors no name."""
+"""The start of the error for a missing blob, to which JavaScript servers give no name."""
 
 
 class LichenError(Exception):

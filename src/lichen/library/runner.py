@@ -25,7 +25,10 @@ class EmbeddedRun(Run):
         return
 
     async def _is_peer_there(self) -> bool:
-        """Also stop waiting for a folder in use when asked to end."""
+        """Return whether a peer runs on the folder, or this run was asked to end.
+
+        Either stops the wait for a folder in use.
+        """
         return self._ended.is_set() or await super()._is_peer_there()
 
 

@@ -42,14 +42,14 @@ class Message(msgspec.Struct, frozen=True):
     @property
     def type(self) -> str:
         """Return the type of the content; empty if it cannot be read."""
-        found = self.content.get("type")
-        return found if isinstance(found, str) else ""
+        content_type = self.content.get("type")
+        return content_type if isinstance(content_type, str) else ""
 
     @property
     def text(self) -> str:
         """Return the text of the content; empty if it has none."""
-        found = self.content.get("text")
-        return found if isinstance(found, str) else ""
+        text = self.content.get("text")
+        return text if isinstance(text, str) else ""
 
 
 class _Envelope(msgspec.Struct):

@@ -31,7 +31,10 @@ from lichen.words import N_
 APPLIED = "applied"
 """The sequence of the last applied message. Lichen 0.5.0 and earlier did not record it."""
 ABOUT = "about"
-"""The name and description that the feed has. Every release sets it with the adoption."""
+"""The key of the setting with the name and description that the feed has.
+
+Every release sets it with the adoption.
+"""
 FULL_DESCRIPTION = "full-description"
 """The adopted description as it was published. The policy holds only one short line of it."""
 WAITS = "waits"

@@ -120,13 +120,15 @@ class Deletion:
         message_bytes = (await service.feed_limit.sizes([feed]))[feed]
         authors = await self._require_authors()
         author = feed_mark(feed)
-        named = [blob for blob in authors if author in authors[blob] and blob != EMPTY_BLOB]
+        named_blobs = [blob for blob in authors if author in authors[blob] and blob != EMPTY_BLOB]
         # A marked file was added or pinned by the operator.
-        exclusive = [blob for blob in named if len(authors[blob]) == 1 and not blobs.mark(blob)]
+        exclusive = [
+            blob for blob in named_blobs if len(authors[blob]) == 1 and not blobs.mark(blob)
+        ]
         sizes = {blob: size for blob in exclusive if (size := blobs.size(blob)) is not None}
         absent = islice((blob for blob in exclusive if blob not in sizes), limits.ABSENT_FILES_MAX)
         shared = sorted(
-            blob for blob in named if blob not in sizes and blobs.size(blob) is not None
+            blob for blob in named_blobs if blob not in sizes and blobs.size(blob) is not None
         )
         summary = Deleted(
             id=feed,
@@ -145,8 +147,8 @@ class Deletion:
         if feed == self._pub.site.id:
             raise ApiError("usage", N_("This is the id of the server itself."))
         if not self._pub.db.members.is_banned(feed):
-            words = N_("This id is not banned, so its messages would come back.")
-            raise ApiError("refused", words, N_("Ban it first."))
+            message = N_("This id is not banned, so its messages would come back.")
+            raise ApiError("refused", message, N_("Ban it first."))
 
     async def _require_block(self, feed: FeedId) -> None:
         """Have the ban of a feed published. Raises ApiError if the pub would still fetch it."""
@@ -154,8 +156,8 @@ class Deletion:
         if self._service.context.relation(feed) != BLOCKS:
             await self._pub.catch_up()
         if self._service.context.relation(feed) != BLOCKS:
-            words = N_("The pub has not published this ban yet, so the messages would come back.")
-            raise ApiError("refused", words, N_("To see why, run: lichen doctor"))
+            message = N_("The pub has not published this ban yet, so the messages would come back.")
+            raise ApiError("refused", message, N_("To see why, run: lichen doctor"))
         self._service.peer_for("").storage.refuse_wanted(feed)
 
     async def _require_authors(self) -> dict[BlobId, set[int]]:
@@ -164,11 +166,11 @@ class Deletion:
         if authors is not None:
             return authors
         if trouble := self._service.store.trouble:
-            words = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
+            message = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
             hint = N_(
                 "Deleting a feed needs some free space. Deleting one file by its id does not."
             )
-            raise ApiError("failed", words, hint if trouble.reason == DISK_FULL else "")
-        words = N_("The pub does not know yet which messages name which files.")
+            raise ApiError("failed", message, hint if trouble.reason == DISK_FULL else "")
+        message = N_("The pub does not know yet which messages name which files.")
         hint = N_("Try again in a few minutes. If this lasts, run: lichen doctor")
-        raise ApiError("refused", words, hint)
+        raise ApiError("refused", message, hint)

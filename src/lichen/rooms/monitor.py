@@ -72,9 +72,9 @@ class Monitor:
                 _fill_reserve(self._directory)
         except OSError as error:
             reason = reason_of(error)
-            words = N_("Cannot write to disk: {reason}.", reason=phrase_of(reason))
+            message = N_("Cannot write to disk: {reason}.", reason=phrase_of(reason))
             hint = FREE_UP_SPACE if reason == DISK_FULL else N_("Check the disk of the server.")
-            return ApiError("failed", words, hint)
+            return ApiError("failed", message, hint)
         return None
 
     async def _log_forever(self) -> None:

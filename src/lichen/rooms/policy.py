@@ -79,8 +79,8 @@ class Policy(msgspec.Struct, frozen=True):
         try:
             return msgspec.convert(values, Policy, strict=False)
         except msgspec.ValidationError as error:
-            words = N_("A setting is not valid: {words}.", words=str(error))
-            raise ApiError("usage", words) from error
+            message = N_("A setting is not valid: {words}.", words=str(error))
+            raise ApiError("usage", message) from error
 
 
 def moderates(role: Role | None) -> bool:

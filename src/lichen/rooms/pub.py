@@ -80,7 +80,7 @@ class Pub(Server):
         return publishing_of(self._service.context).state == "allowed"
 
     def tick(self, _now: float) -> None:
-        """End the notice of the commands once the wait is over."""
+        """Clear the setting ``WAITS`` once the pub may publish and has adopted its feed."""
         if self._is_waiting and self._may_publish and adoption.has_adopted(self.db):
             self._is_waiting = False
             self.spawn(self.db.write(self.db.settings.put, adoption.WAITS, ""))
@@ -131,8 +131,8 @@ class Pub(Server):
             published = await self._publish({feed: FOLLOW})
         if not published:
             return b"true"
-        (made,) = published
-        parts = (made.key.encode(), made.data, made.timestamp)
+        (message,) = published
+        parts = (message.key.encode(), message.data, message.timestamp)
         return b'{"key":"%b","value":%b,"timestamp":%d}' % parts
 
     async def apply_database(self) -> None:

@@ -62,9 +62,9 @@ class Site(msgspec.Struct, frozen=True):
 
 def parse_url(text: str) -> str:
     """Parse a domain or URL into an origin, as browsers write it. Raises ApiError."""
-    scheme, _, place = text.strip().rpartition("://")
+    scheme, _, host_and_port = text.strip().rpartition("://")
     scheme = scheme.lower() or "https"
-    host, port = parse_place(place.removesuffix("/"))
+    host, port = parse_place(host_and_port.removesuffix("/"))
     if scheme != "https" and not (
         scheme == "http" and (host in LOOPBACK_HOSTS or host.endswith(".onion"))
     ):

@@ -53,7 +53,7 @@ class _Options[Result](BaseRequest[Result]):
 def _check_type(name: str, value: JsonValue, wanted: inspect.Type) -> None:
     """Raise ApiError, in translatable words, if a text or a number is of another type."""
     choices = wanted.types if isinstance(wanted, inspect.UnionType) else (wanted,)
-    kinds = {type(each) for each in choices}
+    kinds = {type(choice) for choice in choices}
     if inspect.FloatType in kinds:
         if type(value) not in {int, float}:
             raise ApiError("usage", N_("{name} must be a number.", name=name))
@@ -91,7 +91,7 @@ class SwitchRequest[Result](SettingRequest[Result]):
     POSITIONAL = ("on",)
 
     on: bool | None = None
-    """True or false sets it first."""
+    """True or false changes the setting before it is read; null only reads it."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

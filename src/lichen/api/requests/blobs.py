@@ -41,7 +41,7 @@ class PinBlob(OptionsRequest[bool]):
 
     @classmethod
     def options_in(cls, args: Sequence[JsonValue]) -> dict[str, JsonValue]:
-        """Return the options, in which no value but false allows the deletion."""
+        """Return the options, with ``isPinned`` true for every value except false."""
         options = super().options_in(args)
         return options | {"isPinned": options.get("isPinned") is not False}
 
@@ -81,7 +81,7 @@ class AttachedFile(Record, Hidden, frozen=True):
     size: int
     markdown: str
     has_location: bool | UnsetType = UNSET
-    """It is a recording that contains a location."""
+    """Whether the file is a recording that contains a location."""
 
 
 class AttachFile(OptionsRequest[AttachedFile]):

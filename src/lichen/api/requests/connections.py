@@ -152,11 +152,11 @@ class ExplainedChoice(PeerAddress, frozen=True):
     """The reason for programs, such as ``friend``, ``covers``, ``failed`` or ``not-needed``."""
     is_friend: bool
     carries: int
-    """Wanted feeds that it carries."""
+    """How many wanted feeds the peer carries."""
     scarce: int
-    """Those of them that fewer than two other neighbours carry."""
+    """How many of the feeds in ``carries`` are carried by fewer than two other neighbours."""
     is_estimate: bool
-    """Both numbers come from the follow graph."""
+    """Whether ``carries`` and ``scarce`` are estimated from the follow graph."""
     brought: int
     """New messages on this link; for a candidate, on its last one."""
     misses: int
@@ -203,7 +203,7 @@ class SetHops(SettingRequest[int]):
     POSITIONAL = ("hops",)
 
     hops: int | None = None
-    """A number from 0 to 8 sets it first."""
+    """A number from 0 to 8 changes the setting before it is read."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

@@ -89,9 +89,9 @@ class Problem(Record, frozen=True):
     @property
     def error(self) -> ApiError:
         """Return the problem and its remedy, ready to be translated."""
-        words = parse_phrase(self.phrases.words)
+        message = parse_phrase(self.phrases.words)
         remedy = parse_phrase(self.phrases.remedy)
-        return ApiError("failed", words or self.words, remedy or self.remedy)
+        return ApiError("failed", message or self.words, remedy or self.remedy)
 
 
 class Health(Record, frozen=True):
@@ -107,7 +107,7 @@ class Health(Record, frozen=True):
     hosting: tuple[Problem, ...] | UnsetType = UNSET
     """Only on a host. A failure among them makes the status ``failing``."""
     backlog: str | UnsetType = UNSET
-    """``circles`` while the peer catches up on them, or else ``views`` while those lag behind."""
+    """``circles`` while the peer catches up on circles, or else ``views`` while its views lag."""
     disk: Problem | UnsetType = UNSET
     """Only if the peer's data is damaged or cannot be written. The status is then ``failing``."""
     tasks: tuple[Problem, ...] | UnsetType = UNSET
@@ -129,7 +129,7 @@ class GetHealth(OwnRequest[Health]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Refuse no arguments: a monitor would take the error for a failing peer."""
+        """Accept any arguments, since a monitor would take an error for a failing peer."""
         members = members_in(args, ())
         return cls(ready=bool(members.get("ready")), version=bool(members.get("version")))
 

@@ -34,7 +34,7 @@ class MessageStream(OptionsStreamRequest[Json], kw_only=True):
 
     @classmethod
     def options_in(cls, args: Sequence[JsonValue]) -> dict[str, JsonValue]:
-        """Return the options, in which no value but true asks for decryption."""
+        """Return the options, with ``private`` false for every value except true."""
         options = super().options_in(args)
         return options | {"private": options.get("private") is True}
 

@@ -89,8 +89,10 @@ async def ls(call: OwnCall) -> AsyncIterator[Item]:
     shell.blob_listeners.append(on_stored)
     try:
         if has_old:
-            for blob, found in (await asyncio.to_thread(shell.store.blobs.arrivals)).items():
-                yield describe(blob, *found)
+            for blob, size_and_time in (
+                await asyncio.to_thread(shell.store.blobs.arrivals)
+            ).items():
+                yield describe(blob, *size_and_time)
             if not options.get("live"):
                 return
             if is_on(options.get("sync")):

@@ -77,10 +77,10 @@ async def hops(call: OwnCall) -> JsonValue:
     hops_max = parse_count("max", options.get("max"), 0) or service.hops_max
     is_reverse = options.get("reverse") is True
     if start == call.peer.id and hops_max <= service.hops_max and not is_reverse:
-        found = service.shell.core.hops()
+        distances = service.shell.core.hops()
     else:
-        found = await asyncio.to_thread(_distances, service, start, hops_max, is_reverse)
-    return {str(feed): far for feed, far in found.items() if far <= hops_max}
+        distances = await asyncio.to_thread(_distances, service, start, hops_max, is_reverse)
+    return {str(feed): distance for feed, distance in distances.items() if distance <= hops_max}
 
 
 def _distances(
@@ -95,7 +95,11 @@ def _distances(
 
 
 async def _hop_changes(call: OwnCall) -> AsyncIterator[tuple[bool, dict[FeedId, float]]]:
-    """Yield all hops with True, then changes with False. A feed out of reach has -1."""
+    """Yield ``(True, hops by feed)``, and with ``live`` then ``(False, changed hops)``.
+
+    With ``live``, ``old: false`` leaves out the first item. A feed that goes out of reach changes
+    to -1.
+    """
     options = call.options()
     changes = changes_of(call, call.service.shell.core.hops, -1.0)
     first, is_live = await anext(changes), options.get("live") is True
@@ -108,12 +112,12 @@ async def _hop_changes(call: OwnCall) -> AsyncIterator[tuple[bool, dict[FeedId, 
 async def hop_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{FEED: hops}``; with ``live`` also the feeds whose hops change."""
     async for _, changed in _hop_changes(call):
-        yield {str(feed): far for feed, far in changed.items()}
+        yield {str(feed): distance for feed, distance in changed.items()}
 
 
 async def create_friend_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the feeds within reach; with ``live`` also changes, with ``meta`` ``{id, hops}``."""
     async for is_first, changed in _hop_changes(call):
-        for feed, far in changed.items():
-            if far >= 0 or not is_first:
-                yield {"id": feed, "hops": far} if call.options().get("meta") else feed
+        for feed, distance in changed.items():
+            if distance >= 0 or not is_first:
+                yield {"id": feed, "hops": distance} if call.options().get("meta") else feed

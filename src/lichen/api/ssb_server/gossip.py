@@ -40,8 +40,8 @@ Entry = dict[str, JsonValue]
 def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
     entry: Entry = {"key": peer, "address": address, "source": _SOURCES.get(source, source)}
     with suppress(AddressError):
-        place = parse_net_address(address)
-        entry |= {"host": place.host, "port": place.port}
+        net_address = parse_net_address(address)
+        entry |= {"host": net_address.host, "port": net_address.port}
     if failures:
         entry["failure"] = failures
     return entry | {"announcers": 1, "duration": None}
@@ -50,20 +50,22 @@ def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
 def known_peers(service: Service) -> dict[FeedId, Entry]:
     """Return the entries of the peers that are saved, nearby or dialled."""
     state = service.shell.core.snapshot()
-    found = {each.peer: _entry(each.peer, each.address, events.FROM_LAN) for each in state.staged}
+    entries = {
+        nearby.peer: _entry(nearby.peer, nearby.address, events.FROM_LAN) for nearby in state.staged
+    }
     for saved in service.store.local.addresses():
-        found[saved.peer] = _entry(saved.peer, saved.address, saved.source, saved.failures)
-    for each in state.addresses:
-        entry = found.setdefault(each.peer, _entry(each.peer, each.address, each.source))
-        if each.is_dialling:
+        entries[saved.peer] = _entry(saved.peer, saved.address, saved.source, saved.failures)
+    for status in state.addresses:
+        entry = entries.setdefault(status.peer, _entry(status.peer, status.address, status.source))
+        if status.is_dialling:
             entry["state"] = "connecting"
     for link in with_dates(state.peers):
         if link.is_client:
-            found[link.peer] = _entry(link.peer, link.address, link.source)
-        if link.peer in found:  # an inbound connection has no address
+            entries[link.peer] = _entry(link.peer, link.address, link.source)
+        if link.peer in entries:  # an inbound connection has no address
             at_ms = round(link.since_s * 1000)
-            found[link.peer].update(state="connected", stateChange=at_ms, client=link.is_client)
-    return found
+            entries[link.peer].update(state="connected", stateChange=at_ms, client=link.is_client)
+    return entries
 
 
 def _all_peers(service: Service) -> dict[FeedId, Entry]:
@@ -85,8 +87,8 @@ def _address(call: OwnCall) -> events.Address:
 
 
 def _peer(call: OwnCall) -> FeedId:
-    named = [each for each in arguments(call, "key", "id") if is_feed_id(each)]
-    return named[0] if named else _address(call).peer
+    feeds = [argument for argument in arguments(call, "key", "id") if is_feed_id(argument)]
+    return feeds[0] if feeds else _address(call).peer
 
 
 async def peers(call: OwnCall) -> JsonValue:
@@ -115,7 +117,7 @@ async def add(call: OwnCall) -> JsonValue:
 
 
 def _is_saved(service: Service, address: events.Address) -> bool:
-    return any(each.address == address.address for each in service.store.local.addresses())
+    return any(saved.address == address.address for saved in service.store.local.addresses())
 
 
 async def remove(call: OwnCall) -> JsonValue:
@@ -156,7 +158,7 @@ async def disconnect(call: OwnCall) -> JsonValue:
 async def reconnect(call: OwnCall) -> JsonValue:
     """Close all connections with peers and dial again; return the time."""
     shell = call.service.shell
-    for link in [shell.link_of(each.connection) for each in shell.core.exchanges()]:
+    for link in [shell.link_of(exchange.connection) for exchange in shell.core.exchanges()]:
         link.close("connection-reset")
     shell.deliver(events.Resumed())
     return _now_ms()

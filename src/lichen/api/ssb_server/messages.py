@@ -123,8 +123,8 @@ def _parse(service: Service, item: Item) -> RawMessage | Rejected:
 
 
 def _invalid(reason: Reason, name: str = "Error") -> ApiError:
-    words = N_("The message is not stored: {reason}.", reason=phrase_of(reason.value))
-    return ServerError(ApiError("invalid", words), name)
+    message = N_("The message is not stored: {reason}.", reason=phrase_of(reason.value))
+    return ServerError(ApiError("invalid", message), name)
 
 
 def _refuse_own(service: Service, feed: FeedId) -> None:
@@ -158,7 +158,7 @@ def _keys(log: Log, feed: FeedId) -> list[JsonValue]:
 async def rebuild(call: OwnCall) -> JsonValue:
     """Rebuild all views from the log, and return when that is done."""
     store = call.service.store
-    names = [each.name for each in store.views.progress()]
+    names = [view.name for view in store.views.progress()]
     await asyncio.wrap_future(store.rebuild(names))
     await asyncio.wrap_future(store.wait_folded(*names))
     return UNDEFINED

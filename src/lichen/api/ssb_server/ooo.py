@@ -42,8 +42,8 @@ async def get(call: OwnCall) -> Item:
                 message = await _fetch(service, key)
         except TimeoutError:
             error = ApiError("not-found", N_("The message {id} is not available here.", id=key))
-            words = f"ooo.get: took more than timeout:{timeout_ms}"
-            raise ServerError(error, "Error", words) from None
+            server_text = f"ooo.get: took more than timeout:{timeout_ms}"
+            raise ServerError(error, "Error", server_text) from None
         if message is not None:
             parts = (key.encode(), message.data, time.time() * 1000)
             return Encoded(b'{"key":"%b","value":%b,"timestamp":%d,"ooo":true}' % parts)
@@ -53,21 +53,25 @@ async def get(call: OwnCall) -> Item:
 
 async def _fetch(service: Service, key: MsgId) -> Message | None:
     """Ask every peer that is or gets connected; return None once the log has the message."""
-    found: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
-    asked: set[FeedId] = set()
+    answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
+    asked_peers: set[FeedId] = set()
     with ExitStack() as calls:
         while service.store.log.get(key) is None:
-            for peer in {each.peer for each in service.shell.core.exchanges()} - asked:
-                asked.add(peer)
+            for peer in {
+                exchange.peer for exchange in service.shell.core.exchanges()
+            } - asked_peers:
+                asked_peers.add(peer)
                 with suppress(ConnectionError):
-                    calls.callback(_ask(service, peer, key, found).drop)
-            await asyncio.wait([found], timeout=POLL_S_MAX)
-            if found.done():
-                return found.result()
+                    calls.callback(_ask(service, peer, key, answer).drop)
+            await asyncio.wait([answer], timeout=POLL_S_MAX)
+            if answer.done():
+                return answer.result()
     return None
 
 
-def _ask(service: Service, peer: FeedId, key: MsgId, found: asyncio.Future[Message]) -> RelayedCall:
+def _ask(
+    service: Service, peer: FeedId, key: MsgId, answer: asyncio.Future[Message]
+) -> RelayedCall:
     call = service.shell.relays.open(peer, ("ooo", "stream"), CallKind.DUPLEX)
     items_left = ITEMS_MAX
 
@@ -75,8 +79,8 @@ def _ask(service: Service, peer: FeedId, key: MsgId, found: asyncio.Future[Messa
         nonlocal items_left
         for item in event.items[:items_left] if isinstance(event, ItemsReceived) else ():
             items_left -= 1
-            if not found.done() and (message := parse_answer(service, key, item)):
-                found.set_result(message)
+            if not answer.done() and (message := parse_answer(service, key, item)):
+                answer.set_result(message)
 
     call.on_event = receive
     call.send(SendItems(call.number, BodyType.JSON, (msgspec.json.encode({key: -1}),)))

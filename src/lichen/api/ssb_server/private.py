@@ -42,20 +42,20 @@ async def publish(call: OwnCall) -> Item:
 
 async def unbox(call: OwnCall) -> Item:
     """Decrypt a ciphertext or a message ``{key, value}``; return false if it is for others."""
-    asked = call.arg()
-    if isinstance(asked, str):
+    argument = call.arg()
+    if isinstance(argument, str):
         # git-ssb-web calls this form for any message that a visitor names, and shows the answer.
-        content = _open(call, asked, {})
+        content = _open(call, argument, {})
         return content if content and not is_record(content) else False
-    value = asked.get("value") if isinstance(asked, dict) else None
-    if not isinstance(asked, dict) or not isinstance(value, dict):
+    value = argument.get("value") if isinstance(argument, dict) else None
+    if not isinstance(argument, dict) or not isinstance(value, dict):
         return False
     text = value.get("content")
     content = _open(call, text, value) if isinstance(text, str) else None
     if content is None:
         return False
     opened = {name: value.get(name) for name in _PLACE} | {"content": content, "private": True}
-    return {"key": asked.get("key"), "value": opened, "timestamp": asked.get("timestamp")}
+    return {"key": argument.get("key"), "value": opened, "timestamp": argument.get("timestamp")}
 
 
 def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:

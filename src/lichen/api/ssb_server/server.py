@@ -41,15 +41,15 @@ async def address(call: OwnCall) -> JsonValue:
     """Return the addresses for the scope ``device``, ``local``, ``private`` or ``public``."""
     service = call.service
     scope = arguments(call, "scope")[0] or "device"
-    found = addresses_in(service, str(scope))
+    addresses = addresses_in(service, str(scope))
     if scope == "device" and service.listeners and HAS_UNIX_SOCKETS:
-        found.append(f"unix:{service.home.socket}~noauth")
-    return ";".join(found) or None
+        addresses.append(f"unix:{service.home.socket}~noauth")
+    return ";".join(addresses) or None
 
 
 def addresses_in(service: Service, scope: str) -> list[str]:
     """Return the network addresses that can be reached from a scope."""
-    return [each for each in service.addresses() if scope in _scopes(parse_net_address(each).host)]
+    return [text for text in service.addresses() if scope in _scopes(parse_net_address(text).host)]
 
 
 def _scopes(host: str) -> tuple[str, ...]:
@@ -74,11 +74,11 @@ def _parse_part(text: str) -> JsonValue:
     except AddressError:
         return None
     secrets = {"key": feed_key_bytes(part.key), "seed": part.seed}
-    place: dict[str, JsonValue] = {"name": part.transport, "host": part.host, "port": part.port}
+    transport: dict[str, JsonValue] = {"name": part.transport, "host": part.host, "port": part.port}
     if part.path:
-        place["path"] = part.path
+        transport["path"] = part.path
     return [
-        place,
+        transport,
         {name: {"type": "Buffer", "data": [*data]} for name, data in secrets.items() if data},
     ]
 
@@ -93,15 +93,18 @@ def _progress(service: Service) -> JsonValue:
         return {"start": current if current == target else 0, "current": current, "target": target}
 
     log = service.store.log
-    found = {"indexes": steps(min(_views(service).values()), log.last_no or -1), "ooo": steps(0, 0)}
+    by_task = {
+        "indexes": steps(min(_views(service).values()), log.last_no or -1),
+        "ooo": steps(0, 0),
+    }
     if behind := service.shell.core.snapshot().messages_behind:
-        found["ebt"] = steps(log.count(), log.count() + behind)
-    return found
+        by_task["ebt"] = steps(log.count(), log.count() + behind)
+    return by_task
 
 
 def _views(service: Service) -> dict[str, int]:
     last_no = service.store.log.last_no
-    return {each.name: (last_no - each.behind) or -1 for each in service.store.views.progress()}
+    return {view.name: (last_no - view.behind) or -1 for view in service.store.views.progress()}
 
 
 def status_members(service: Service) -> dict[str, JsonValue]:

@@ -84,16 +84,16 @@ def open_database(
     with store_errors():
         refuse_unfinished_restore(home.directory)
     try:
-        found = [each for each in home.directory.iterdir() if each.suffix == ".db"]
+        db_files = [file for file in home.directory.iterdir() if file.suffix == ".db"]
     except FileNotFoundError:
-        found = []
+        db_files = []
     except OSError as error:
-        words = N_(
+        message = N_(
             "The folder {path} cannot be used: {words}.", path=home.directory, words=error.strerror
         )
-        raise ApiError("refused", words, N_("Choose another one with --home.")) from error
-    if path not in found:
-        if found:
+        raise ApiError("refused", message, N_("Choose another one with --home.")) from error
+    if path not in db_files:
+        if db_files:
             _check_takeover(home, kind, is_wanted=takes_over)
         if not may_create:
             raise never_started()
@@ -103,15 +103,15 @@ def open_database(
 
 
 def _check_takeover(home: Home, kind: str, *, is_wanted: bool) -> None:
-    words = N_("{path} belongs to a peer or to another server.", path=home.directory)
+    message = N_("{path} belongs to a peer or to another server.", path=home.directory)
     refuse_member(home)
     if kind == ROOM or home.is_host or home.is_retired:
-        raise ApiError("refused", words, N_("Choose another one with --home."))
+        raise ApiError("refused", message, N_("Choose another one with --home."))
     if not is_wanted:
         hint = N_(
             "To make this identity a pub, add --anyway to “lichen pub start”. For a new identity, "
             "choose another folder with --home."
         )
-        raise ApiError("refused", words, hint)
+        raise ApiError("refused", message, hint)
     if is_locked(home.directory):
         raise in_use(home.directory)

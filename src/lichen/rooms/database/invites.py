@@ -77,8 +77,8 @@ class Invites:
                 for invite in earlier[limits.PUBLIC_INVITES_MAX - 1 :]:
                     self.revoke(invite.number)
             elif not moderates(role) and len(earlier) >= policy.invites:
-                words = N_("You have too many open invites. Revoke one on the server's website.")
-                raise ApiError("limit", words)
+                message = N_("You have too many open invites. Revoke one on the server's website.")
+                raise ApiError("limit", message)
             self._drop_ended(maker)
             self._db.run(
                 "INSERT INTO invites (key, maker, note, uses, expires) VALUES (?, ?, ?, ?, ?)",

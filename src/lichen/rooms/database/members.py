@@ -44,10 +44,13 @@ class Members:
         self._unpublished = unpublished
 
     def role(self, feed: FeedId) -> Role | None:
-        """Return a feed's role. The server's own id stands for its operator, an admin."""
-        found = self._db.one("SELECT role FROM members WHERE id = ?", feed)
-        if found is not None:
-            return Role(found)
+        """Return a feed's role, or None if it has none.
+
+        The server's own id stands for its operator, an admin.
+        """
+        role_name = self._db.one("SELECT role FROM members WHERE id = ?", feed)
+        if role_name is not None:
+            return Role(role_name)
         return Role.ADMIN if feed == self._settings.site.id else None
 
     def is_banned(self, feed: FeedId) -> bool:

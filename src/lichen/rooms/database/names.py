@@ -17,7 +17,11 @@ RESERVED = members.RESERVED | frozenset(
     {"autoconfig", "autodiscover", "imap", "mail", "mta-sts", "openpgpkey", "pop", "smtp"}
     | {"isatap", "localhost", "webmail", "wpad"}
 )
-"""Also the names at which programs look for the mail or the settings of a domain."""
+"""The names that are never lent.
+
+These are the reserved aliases, and the names at which programs look for the mail or the settings of
+a domain.
+"""
 
 
 class Name(msgspec.Struct, frozen=True):
@@ -38,8 +42,8 @@ class Names:
 
     def owner(self, label: str) -> FeedId | None:
         """Return who has borrowed a name, if anybody."""
-        found: FeedId | None = self._db.one("SELECT owner FROM names WHERE label = ?", label)
-        return found
+        owner: FeedId | None = self._db.one("SELECT owner FROM names WHERE label = ?", label)
+        return owner
 
     def all(self, owner: FeedId | None = None) -> list[Name]:
         """Return the names of one key, or all."""

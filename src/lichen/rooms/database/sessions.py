@@ -35,8 +35,8 @@ class Sessions:
     def owner(self, token: str) -> FeedId | None:
         """Return who is signed in with a token."""
         sql = "SELECT owner FROM sessions WHERE digest = ? AND NOT instr(owner, ?) AND expires > ?"
-        found = self._db.one(sql, _digest(token), _LINK, time.time())
-        return None if found is None else FeedId(found)
+        owner = self._db.one(sql, _digest(token), _LINK, time.time())
+        return None if owner is None else FeedId(owner)
 
     def end(self, token: str) -> None:
         """Sign out one browser."""
@@ -52,14 +52,14 @@ class Sessions:
 
     def use_link(self, token: str) -> FeedId | None:
         """Consume a link's token, and return its owner, or None if it is invalid."""
-        found = self._db.one(
+        prefixed_owner = self._db.one(
             "DELETE FROM sessions WHERE digest = ? AND instr(owner, ?) AND expires > ?"
             " RETURNING owner",
             _digest(token),
             _LINK,
             time.time(),
         )
-        return None if found is None else FeedId(found.removeprefix(_LINK))
+        return None if prefixed_owner is None else FeedId(prefixed_owner.removeprefix(_LINK))
 
 
 def _digest(token: str) -> bytes:

@@ -110,10 +110,10 @@ class Notices:
 
 def choose_notice(versions: Sequence[Notice], wanted: str) -> Notice:
     """Return the version that best matches an ``Accept-Language`` header."""
-    by_tag = {each.language.partition("-")[0]: each for each in versions}
-    by_tag |= {each.language: each for each in versions}
+    by_tag = {notice.language.partition("-")[0]: notice for notice in versions}
+    by_tag |= {notice.language: notice for notice in versions}
     for part in [*wanted.lower().split(","), "en"]:
         tag = part.partition(";")[0].strip()
-        if found := by_tag.get(tag) or by_tag.get(tag.partition("-")[0]):
-            return found
+        if best := by_tag.get(tag) or by_tag.get(tag.partition("-")[0]):
+            return best
     return versions[0]

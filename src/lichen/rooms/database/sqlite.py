@@ -70,7 +70,10 @@ CREATE TRIGGER IF NOT EXISTS ban_added BEFORE INSERT ON bans
 CREATE TRIGGER IF NOT EXISTS ban_lifted AFTER DELETE ON bans
     BEGIN INSERT INTO unlogged (event, id) VALUES ('unbanned', old.id); END;
 """
-"""A version that does not know these tables can still use the file, so the format is the same."""
+"""The tables that are created in every file that lacks them.
+
+A version that does not know these tables can still use the file, so ``FORMAT`` stays the same.
+"""
 FREE_UP_SPACE = N_("Free up space on the disk of the server. It needs no restart.")
 Value = str | int | float | bytes | None
 _CHANGES = frozenset({apsw.SQLITE_INSERT, apsw.SQLITE_UPDATE, apsw.SQLITE_DELETE})
@@ -144,8 +147,8 @@ class Database:
         connection.execute("BEGIN IMMEDIATE")
         file_format = connection.pragma("user_version")
         if file_format > FORMAT:
-            words = N_("A newer Lichen wrote {file}. Upgrade Lichen.", file=self._path.name)
-            raise ApiError("refused", words)
+            message = N_("A newer Lichen wrote {file}. Upgrade Lichen.", file=self._path.name)
+            raise ApiError("refused", message)
         if not file_format:
             connection.execute(_SCHEMA)
         connection.execute(_ADDED_SCHEMA)
@@ -177,13 +180,13 @@ class Database:
         except (apsw.Error, NotWritable) as error:
             is_stand_in = isinstance(error, apsw.AuthError)
             reason = DISK_FULL if is_stand_in else reason_of(error)
-            words = N_(
+            message = N_(
                 "{file} cannot be used: {words}.", file=self._path.name, words=phrase_of(reason)
             )
             if reason == DISK_FULL:
-                raise ApiError("limit", words, FREE_UP_SPACE) from error
+                raise ApiError("limit", message, FREE_UP_SPACE) from error
             hint = N_("Check the disk of the server, or restore the file from a copy.")
-            raise ApiError("damaged" if reason in DAMAGES else "failed", words, hint) from error
+            raise ApiError("damaged" if reason in DAMAGES else "failed", message, hint) from error
 
     def run(self, sql: str, *values: Value) -> list[Any]:
         """Run a statement and return its rows."""

@@ -1,4 +1,4 @@
-"""A limited number of connections, among which a flood displaces its own."""
+"""Limits the number of connections, so that a flood from one network displaces its own first."""
 
 import asyncio
 from collections.abc import Iterator
@@ -32,7 +32,7 @@ class Crowd:
     def _cancel_one(self) -> None:
         # Among networks with no more than one browser needs, the earliest is chosen.
         networks = self._networks
-        largest = max(networks, key=lambda each: max(len(networks[each]), CONNECTIONS_USUAL))
+        largest = max(networks, key=lambda network: max(len(networks[network]), CONNECTIONS_USUAL))
         oldest = networks[largest][0]
         self._remove(largest, oldest)
         oldest.cancel()

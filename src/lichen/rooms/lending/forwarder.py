@@ -102,7 +102,7 @@ class Forwarder:
 
     def review(self) -> None:
         """End the streams and connections of owners who were removed or banned."""
-        for owner in [each for each in self._served if not self._db.names.may_use(each)]:
+        for owner in [feed for feed in self._served if not self._db.names.may_use(feed)]:
             for served in self._served.pop(owner).values():
                 served.end_stream(Refusal.NOT_MEMBER)
                 for task in served.pipes.values():
@@ -169,7 +169,7 @@ class Forwarder:
 
         A name gets no more than the room has left, so that busy names leave some for the others.
         """
-        rivals = [each for each in served.pipes if each.network == pipe.network]
+        rivals = [other for other in served.pipes if other.network == pipe.network]
         if len(rivals) < limits.NETWORK_PIPES_MAX:
             rivals = list(served.pipes)
             if len(rivals) < min(limits.NAME_PIPES_MAX, limits.PIPES_MAX - self._pipe_count):

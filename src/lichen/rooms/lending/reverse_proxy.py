@@ -42,8 +42,8 @@ class ReverseProxy:
 
 
 def _encode_addresses(pipe: Pipe) -> bytes:
-    theirs = pipe.browser.getpeername()
-    ours = pipe.browser.getsockname()
-    own_ip, _network = parse_visitor(ours[0])
+    browser_address = pipe.browser.getpeername()
+    own_address = pipe.browser.getsockname()
+    own_ip, _network = parse_visitor(own_address[0])
     family = "TCP6" if ":" in pipe.ip else "TCP4"
-    return f"PROXY {family} {pipe.ip} {own_ip} {theirs[1]} {ours[1]}\r\n".encode()
+    return f"PROXY {family} {pipe.ip} {own_ip} {browser_address[1]} {own_address[1]}\r\n".encode()

@@ -36,7 +36,7 @@ class Subscribers:
 
     async def send(self, items: Sequence[bytes]) -> None:
         """Send items to all subscribers that are members."""
-        listeners = [each for each in self.calls.items() if each[0].is_member]
+        listeners = [subscriber for subscriber in self.calls.items() if subscriber[0].is_member]
         for number, (visitor, call) in enumerate(listeners, 1):
             visitor.send_json(call, items)
             if number % limits.LISTENERS_AT_ONCE == 0:

@@ -147,7 +147,7 @@ def _list_aliases(room: "Room", visitor: Visitor, event: CallReceived) -> list[s
     (feed,) = _texts(event, 1)
     if not visitor.is_member or not is_feed_id(feed):
         return []
-    return [each.name for each in room.db.aliases.all(feed) if room.db.aliases.find(each.name)]
+    return [alias.name for alias in room.db.aliases.all(feed) if room.db.aliases.find(alias.name)]
 
 
 async def _create_invite(room: "Room", visitor: Visitor, _event: CallReceived) -> str:
@@ -168,9 +168,9 @@ async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> st
 def _open_helpers(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     if len(event.args) > limits.HELPER_PROOFS_BYTES_MAX:
         return False
-    given = first_option(event.args).items()
+    proofs = first_option(event.args).items()
     visitor.helper_proofs = {
-        tag: proof for tag, proof in given if is_feed_id(tag) and isinstance(proof, str)
+        tag: proof for tag, proof in proofs if is_feed_id(tag) and isinstance(proof, str)
     }
     return True
 

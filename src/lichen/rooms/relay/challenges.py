@@ -41,7 +41,11 @@ class Challenges:
         return challenge in self._open and monotonic() < self._open[challenge][0]
 
     def solve(self, member: FeedId, ours: str, theirs: str, solution: str) -> bool:
-        """Verify and record an app's solution. A challenge can be solved only once."""
+        """Record an app's solution if it is valid, and return whether it is.
+
+        ``ours`` is the server's challenge and ``theirs`` the app's. A challenge can be solved only
+        once.
+        """
         if not self._is_open(ours) or not is_challenge(theirs):
             return False
         ends_at, solver = self._open[ours]
@@ -60,16 +64,19 @@ class Challenges:
 
     def withdraw(self, member: FeedId) -> None:
         """Forget the solutions of a member that no browser has used yet."""
-        self._open = {key: each for key, each in self._open.items() if each[1] != member}
+        self._open = {key: sign_in for key, sign_in in self._open.items() if sign_in[1] != member}
 
     async def request(self, visitor: Visitor, theirs: str) -> bool:
-        """Ask an app to confirm a link that it created. A link works once."""
+        """Ask an app to confirm a link that it created, and return whether it has.
+
+        ``theirs`` is the app's challenge in that link. A link works once.
+        """
         if not is_challenge(theirs):
             return False
-        ours = challenge_of(secrets.token_hex(32))
-        answer = await visitor.ask("httpAuth.requestSolution", ours, theirs)
+        server_challenge = challenge_of(secrets.token_hex(32))
+        answer = await visitor.ask("httpAuth.requestSolution", server_challenge, theirs)
         solution = answer.decode("ascii", "replace").strip('"')  # text, or a JSON string
-        claim = sign_in_claim(self._own, visitor.id, ours, theirs)
+        claim = sign_in_claim(self._own, visitor.id, server_challenge, theirs)
         if theirs in self._used or not is_signed(claim, visitor.id, solution):
             return False
         self._used[theirs] = None

@@ -87,7 +87,7 @@ class Room(Server):
             "tunnels": self.tunnels.count,
             "tunnel_bytes_total": self.tunnels.passed_bytes,
             "slow_tunnels_total": self.tunnels.slow_count,
-            "buffered_bytes": sum(each.buffered_bytes for each in self.visitors.values()),
+            "buffered_bytes": sum(visitor.buffered_bytes for visitor in self.visitors.values()),
             **(self.forwarder.figures() if self.forwarder.is_lending else {}),
         }
 
@@ -98,9 +98,9 @@ class Room(Server):
     def helpers(self, tag: str) -> dict[FeedId, str]:
         """Return the connected members who take the requests of a poster, with their proofs."""
         proven = (
-            (each.id, each.helper_proofs[tag])
-            for each in self.visitors.values()
-            if each.is_member and is_helper(tag, each.id, each.helper_proofs.get(tag))
+            (visitor.id, visitor.helper_proofs[tag])
+            for visitor in self.visitors.values()
+            if visitor.is_member and is_helper(tag, visitor.id, visitor.helper_proofs.get(tag))
         )
         return dict(islice(proven, limits.HELPERS_LISTED_MAX))
 
@@ -159,7 +159,9 @@ class Room(Server):
 
     def _check_buffers(self) -> None:
         self._unchecked_bytes = 0
-        held = {each: size for each in self.visitors.values() if (size := each.buffered_bytes)}
+        held = {
+            visitor: size for visitor in self.visitors.values() if (size := visitor.buffered_bytes)
+        }
         total = sum(held.values())
         while total > limits.BUFFERED_BYTES_MAX:
             largest = max(held, key=held.__getitem__)
@@ -174,7 +176,9 @@ class Room(Server):
         if peer in self.visitors:
             self._dismiss(self.visitors[peer], "replaced")
         elif len(self.visitors) >= self.db.settings.policy.connections:
-            strangers = (each for each in self.visitors.values() if not members.role(each.id))
+            strangers = (
+                visitor for visitor in self.visitors.values() if not members.role(visitor.id)
+            )
             if members.role(peer) is None or (stranger := next(strangers, None)) is None:
                 link.abort("too-many-connections")
                 return False

@@ -35,9 +35,9 @@ class Visitor(Link):
         """``redeem`` gets the first bytes, and returns whether they were a ticket's secret."""
         super().__init__(owner, connection, is_client=False)
         self.received_at = now = monotonic()
-        """When it last sent data, in real time, for the rate limits."""
+        """When the peer last sent data, on the monotonic clock, for the rate limits."""
         self.heard_at = listening_time()
-        """The same on the listening clock, for the timeout of a silent peer."""
+        """When the peer last sent data, on the listening clock, for the timeout of silence."""
         self.is_member = False
         self.is_announced = False
         """Whether it has asked to be listed. This counts only while it is a member."""

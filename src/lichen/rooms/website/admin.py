@@ -73,7 +73,7 @@ def _change_nothing(_visit: Visit) -> None:
 def _change_members(visit: Visit) -> None:
     form = visit.form
     members = visit.db.members
-    role = next((each for each in Role if each == form.get("role")), None)
+    role = next((role for role in Role if role == form.get("role")), None)
     if "remove" in form:
         members.remove(_subject(visit))
     elif moderates(role) and visit.role is not Role.ADMIN:

@@ -36,7 +36,7 @@ _LINKS = (
     LinkShape("/login", 64, parameter="token"),
 )
 _FOR_APPS = (public.claim, public.create_invite, public.open_link)
-"""These accept a POST from any origin, and so never use the browser's session."""
+"""The pages that accept a POST from any origin, and so never use the browser's session."""
 
 
 class Website:
@@ -107,10 +107,10 @@ class Website:
             return await page(visit)
         except ApiError as error:
             status = STATUS.get(error.slug, 503)
-            words = visit.describe(error)
+            message = visit.describe(error)
             if visit.wants_json or page in self._cheap:
-                return JSONResponse({"status": "error", "error": words}, status)
-            return await visit.show("fault.html", status, problem=words)
+                return JSONResponse({"status": "error", "error": message}, status)
+            return await visit.show("fault.html", status, problem=message)
 
     def _check_pace(self, request: Request) -> None:
         host = request.client.host if request.client else ""

@@ -15,16 +15,25 @@ _SECRET = "sign-in"  # noqa: S105 (the name of a cookie)
 
 
 async def begin(visit: Visit, *, is_early: bool = False) -> Response:
-    """Show the login page, or ask the app that created this link to confirm it."""
+    """Show the login page, or ask the app that created this link to confirm it.
+
+    ``is_early``: the browser has tried to finish, but has no solved challenge.
+    """
     room = visit.server
     token = visit.query.get("token", "")
     if token or not isinstance(room, Room):
         # Only a button consumes the link, so that a chat program's preview does not.
         return await visit.show("login.html", token=token, uri="")
     if "cid" in visit.query:
-        feed, theirs = (visit.query.get(name, "").replace(" ", "+") for name in ("cid", "cc"))
+        feed, app_challenge = (
+            visit.query.get(name, "").replace(" ", "+") for name in ("cid", "cc")
+        )
         app = room.visitors.get(FeedId(feed))
-        if app is None or not app.is_member or not await room.challenges.request(app, theirs):
+        if (
+            app is None
+            or not app.is_member
+            or not await room.challenges.request(app, app_challenge)
+        ):
             raise ApiError(
                 "refused",
                 N_("Your app has not confirmed this link."),

@@ -67,8 +67,8 @@ async def friend(visit: Visit) -> Response:
     if visit.site.kind != ROOM:
         raise no_page()
     if visit.wants_json:
-        words = N_("This link needs a newer Lichen. Update it, or ask for the long link.")
-        raise ApiError("usage", words)
+        message = N_("This link needs a newer Lichen. Update it, or ask for the long link.")
+        raise ApiError("usage", message)
     return await visit.show("friend.html")
 
 
@@ -94,25 +94,27 @@ async def create_invite(visit: Visit) -> Response:
 
 async def alias(visit: Visit) -> Response:
     """Show the owner of an alias and how to reach them."""
-    found = visit.db.aliases.find(find_alias(visit.request.scope["path"]))
-    if found is None:
+    registered = visit.db.aliases.find(find_alias(visit.request.scope["path"]))
+    if registered is None:
         raise no_page()
     facts = {
         "multiserverAddress": visit.site.address,
         "roomId": visit.site.id,
-        "userId": found.owner,
-        "alias": found.name,
-        "signature": found.signature,
+        "userId": registered.owner,
+        "alias": registered.name,
+        "signature": registered.signature,
     }
     if visit.wants_json:
         return successful(**facts)
-    return await visit.show("alias.html", alias=found, uri=action_uri("consume-alias", **facts))
+    return await visit.show(
+        "alias.html", alias=registered, uri=action_uri("consume-alias", **facts)
+    )
 
 
 async def notice(visit: Visit) -> Response:
     """Show a notice in the language that was chosen, or that the browser prefers."""
     name = visit.request.path_params["name"]
-    versions = [each for each in visit.db.notices.all() if each.name == name]
+    versions = [version for version in visit.db.notices.all() if version.name == name]
     if not versions:
         raise no_page()
     wanted = visit.query.get("language") or visit.request.headers.get("accept-language", "")

@@ -70,7 +70,7 @@ class Visit:
         # Starlette would strip a no-break space before "__Host-". To a browser that is an ordinary
         # name, which the site at a lent name can set for the whole domain.
         sent = ";".join(self.request.headers.getlist("cookie")).split(";")
-        pairs = (each.strip(" ").partition("=") for each in sent)
+        pairs = (cookie.strip(" ").partition("=") for cookie in sent)
         values = [value for key, _, value in pairs if key == self._cookie_name(name)]
         return values[-1] if values else ""
 
@@ -129,8 +129,8 @@ def _qr(text: str) -> str:
 
 
 @cache
-def _templates(words: Words) -> jinja2.Environment:
-    made = jinja2.Environment(
+def _templates(translator: Words) -> jinja2.Environment:
+    environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(_HERE / "templates"),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
@@ -138,9 +138,9 @@ def _templates(words: Words) -> jinja2.Environment:
         auto_reload=False,
         extensions=["jinja2.ext.i18n"],
     )
-    made.install_gettext_callables(  # type: ignore[attr-defined]
-        words.gettext, words.ngettext, newstyle=True
+    environment.install_gettext_callables(  # type: ignore[attr-defined]
+        translator.gettext, translator.ngettext, newstyle=True
     )
-    made.globals |= {"words": words, "static": ASSETS.path, "notice_titles": NOTICES}
-    made.filters |= {"markdown": _markdown, "qr": _qr}
-    return made
+    environment.globals |= {"words": translator, "static": ASSETS.path, "notice_titles": NOTICES}
+    environment.filters |= {"markdown": _markdown, "qr": _qr}
+    return environment

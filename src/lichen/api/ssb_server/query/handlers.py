@@ -91,8 +91,8 @@ def _plan(table: Table, options: Options) -> Plan:
     if not isinstance(query, list):
         raise invalid(query)
     steps = [step for step in query if is_truthy(step)]
-    named = options.get("index") if table is BACKLINKS else None
-    return make_plan(table, steps, named, reverse=bool(options.get("reverse")))
+    order_name = options.get("index") if table is BACKLINKS else None
+    return make_plan(table, steps, order_name, reverse=bool(options.get("reverse")))
 
 
 read_messages = partial(_read, MESSAGES)

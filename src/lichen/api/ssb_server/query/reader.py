@@ -63,7 +63,10 @@ class Reader:
             await asyncio.wrap_future(store.wait_folded(PrivateView.name))
 
     def undecoded(self, after: int, last: int) -> Iterator[list[Encoded]] | None:
-        """Return the old items undecoded if the index alone selects them, which halves the work."""
+        """Return the old items without decoding them, which halves the work.
+
+        Return None unless the index alone selects the items; the caller then reads ``old``.
+        """
         is_simple = self._plan.table is MESSAGES or self._dest is not None
         if self._indexed is None or not is_simple or not self._plan.is_whole_range():
             return None
@@ -96,7 +99,7 @@ class Reader:
             yield from self._all_records(log_pages(log, after, last, reverse=self._reverse))
 
     def new(self, after: int, last: int) -> Pages:
-        """Yield the same records in the order of receipt, without waiting for an index."""
+        """Yield the records of a part of the log in order of receipt, without an index."""
         pages = log_pages(self._store.log, after, last)
         order = self._plan.order
         if order is None:
@@ -108,8 +111,8 @@ class Reader:
             yield from paged(
                 self._row(message, text, added)
                 for message, text in self._decoded(page).values()
-                for place, added in order.listed(message)
-                if low <= place <= high
+                for sort_key, added in order.listed(message)
+                if low <= sort_key <= high
             )
 
     def _all_records(self, pages: Iterable[list[Stored]]) -> Pages:
@@ -129,17 +132,17 @@ class Reader:
             messages = self._decoded(self._store.log.at_numbers([*{no for _, no in hits}]))
             yield from paged(
                 self._row(*messages[number], added)
-                for place, number in hits
+                for sort_key, number in hits
                 if number in messages  # the audit may have removed it since
-                for added in self._listed_at(order, place, messages[number][0])
+                for added in self._listed_at(order, sort_key, messages[number][0])
             )
 
-    def _listed_at(self, order: Order, place: object, message: Record) -> list[Record]:
+    def _listed_at(self, order: Order, sort_key: object, message: Record) -> list[Record]:
         if self._plan.table is MESSAGES:
             return MESSAGES.additions(message)
         if self._dest is not None:
             return [{"dest": self._dest, "rts": resolved_time(message)}]
-        return [added for listed, added in order.listed(message) if listed == place]
+        return [added for listed_key, added in order.listed(message) if listed_key == sort_key]
 
     def _private(self, after: int, last: int) -> Iterator[list[Stored]]:
         private = self._call.peer.private
@@ -175,7 +178,7 @@ class Reader:
 
     def _readable(self, page: list[Stored]) -> set[object]:
         """Return which messages are worth decrypting: an attempt costs as much as ten messages."""
-        boxed = [each.received_no for each in page if BOXED_MARK in each.data]
+        boxed = [stored.received_no for stored in page if BOXED_MARK in stored.data]
         views = self._store.extra_views.get(PRIVATE_FILE)
         if not boxed or views is None:
             return {*boxed}

@@ -61,8 +61,8 @@ SHOWN_CHARACTERS_MAX = 200
 
 def invalid(rule: JsonValue) -> ApiError:
     """Return the error for an invalid part of a query."""
-    shown = encode_compact(rule)[:SHOWN_CHARACTERS_MAX]
-    return ApiError("usage", N_("This part of the query is not valid: {part}", part=shown))
+    excerpt = encode_compact(rule)[:SHOWN_CHARACTERS_MAX]
+    return ApiError("usage", N_("This part of the query is not valid: {part}", part=excerpt))
 
 
 def has_operator(rule: dict[str, JsonValue]) -> bool:
@@ -84,13 +84,13 @@ def parse_path(rule: JsonValue) -> tuple[str, ...]:
 def compile_filter(rule: JsonValue) -> Callable[[object], bool]:
     """Compile a pattern: a constant, operators, or a list or object of patterns."""
     if isinstance(rule, list):
-        rule = {str(position): each for position, each in enumerate(rule)}
+        rule = {str(position): pattern for position, pattern in enumerate(rule)}
     if not isinstance(rule, dict):
         return partial(operator.eq if isinstance(rule, str) else is_same, rule)
     if has_operator(rule):
         compute = compile_rule(rule)
         return lambda value: is_truthy(compute(value))
-    tests = [(name, compile_filter(each)) for name, each in rule.items()]
+    tests = [(name, compile_filter(pattern)) for name, pattern in rule.items()]
 
     def matches(value: object) -> bool:
         for name, test in tests:
@@ -105,12 +105,15 @@ def compile_map(rule: JsonValue) -> Rule:
     """Compile a rule, or an object of them in which true stands for the member of that name."""
     if not isinstance(rule, dict) or has_operator(rule):
         return compile_rule(rule)
-    parts = [(name, compile_map(name if each is True else each)) for name, each in rule.items()]
+    parts = [
+        (name, compile_map(name if member_rule is True else member_rule))
+        for name, member_rule in rule.items()
+    ]
 
     def build(value: object) -> object:
         if value is None or value is UNDEFINED or not parts:
             return UNDEFINED
-        return {name: got for name, part in parts if (got := part(value)) is not UNDEFINED}
+        return {name: mapped for name, part in parts if (mapped := part(value)) is not UNDEFINED}
 
     return build
 
@@ -122,11 +125,11 @@ def compile_rule(rule: JsonValue) -> Rule:
     if type(rule) is int:
         return partial(_at_position, rule)
     if isinstance(rule, list):
-        if all(isinstance(each, str) for each in rule):
+        if all(isinstance(part, str) for part in rule):
             return partial(at_path, path=parse_path(rule))
-        return partial(_in_turn, [compile_rule(each) for each in rule])
+        return partial(_in_turn, [compile_rule(part) for part in rule])
     if isinstance(rule, dict):
-        parts = [_OPERATORS[name](each) for name, each in rule.items() if name in _OPERATORS]
+        parts = [_OPERATORS[name](operand) for name, operand in rule.items() if name in _OPERATORS]
         if parts:
             return parts[0] if len(parts) == 1 else partial(_all_of, parts)
         if "$filter" in rule:
@@ -182,12 +185,12 @@ def _among(choices: JsonValue) -> Rule:
         return lambda value: ~choices.find(to_text(value))
     if not isinstance(choices, list):
         raise invalid({"$in": choices})
-    found: dict[object, int] = {}
-    for position, each in enumerate(choices):
-        if not isinstance(each, list | dict):
-            found.setdefault((type_of(each), each), ~position)
+    inverted_positions: dict[object, int] = {}
+    for position, choice in enumerate(choices):
+        if not isinstance(choice, list | dict):
+            inverted_positions.setdefault((type_of(choice), choice), ~position)
     return lambda value: (
-        0 if isinstance(value, (list, dict)) else found.get((type_of(value), value), 0)
+        0 if isinstance(value, (list, dict)) else inverted_positions.get((type_of(value), value), 0)
     )
 
 
@@ -249,8 +252,8 @@ def compile_steps(query: Sequence[JsonValue], *, is_live: bool) -> list[Step]:
             case ("$map", rule):
                 steps.append(partial(_map, compile_map(rule)))
             case ("$reduce" | "$sort" as name, _) if is_live:
-                words = N_("{name} needs all items, so the query cannot be live.", name=name)
-                raise ApiError("usage", words)
+                message = N_("{name} needs all items, so the query cannot be live.", name=name)
+                raise ApiError("usage", message)
             case ("$reduce", rule):
                 steps.append(partial(_reduce, compile_reduce(rule, budget.hold)))
             case ("$sort", list() as paths):
@@ -287,7 +290,7 @@ def _reduce(reduce: Reducer, pages: Pages) -> Pages:
     if isinstance(total := finished(total), dict):
         total = [*total.values()]
     if total is not None:
-        yield from paged((each, None) for each in (total if isinstance(total, list) else [total]))
+        yield from paged((entry, None) for entry in (total if isinstance(total, list) else [total]))
 
 
 def _compile_order(paths: list[JsonValue]) -> Callable[[object], bytes]:
@@ -326,13 +329,13 @@ def paged(rows: Iterator[Row]) -> Pages:
 
 def _count_rules(rule: JsonValue) -> int:
     if isinstance(rule, dict):
-        return sum(1 if name == "$in" else 1 + _count_rules(each) for name, each in rule.items())
-    return sum(max(1, _count_rules(each)) for each in rule) if isinstance(rule, list) else 0
+        return sum(1 if name == "$in" else 1 + _count_rules(part) for name, part in rule.items())
+    return sum(max(1, _count_rules(part)) for part in rule) if isinstance(rule, list) else 0
 
 
 def _growth(rule: JsonValue) -> int:
     if isinstance(rule, dict):
-        return sum(_growth(each) for name, each in rule.items() if name != "$filter") or 1
+        return sum(_growth(part) for name, part in rule.items() if name != "$filter") or 1
     return math.prod(map(_growth, rule)) if isinstance(rule, list) else 1
 
 
@@ -362,14 +365,16 @@ def finished(total: object) -> object:
     if isinstance(total, _Groups):
         return [finished(total[key]) for key in sorted(total)]
     if isinstance(total, dict):
-        return {name: finished(each) for name, each in total.items()}
+        return {name: finished(subtotal) for name, subtotal in total.items()}
     return total
 
 
 def _compile(rule: JsonValue, group_by: list[Rule], hold: Hold) -> Reducer:
     if isinstance(rule, dict):
         if not has_operator(rule):
-            parts = [(name, _compile(each, group_by, hold)) for name, each in rule.items()]
+            parts = [
+                (name, _compile(member_rule, group_by, hold)) for name, member_rule in rule.items()
+            ]
             return lambda total, item: {name: go(member(total, name), item) for name, go in parts}
         reducers: dict[str, Reducer] = {**_REDUCERS, "$collect": partial(_collect, hold)}
         if names := [name for name in rule if name in reducers]:
@@ -400,9 +405,13 @@ def _product(total: object, value: object) -> object:
 def _extreme(choose: Callable[[float, float], float], total: object, value: object) -> object:
     if total is UNDEFINED:
         return value
-    one = to_number(total)
-    other = to_number(value)
-    return math.nan if math.isnan(one) or math.isnan(other) else whole(choose(one, other))
+    total_number = to_number(total)
+    value_number = to_number(value)
+    return (
+        math.nan
+        if math.isnan(total_number) or math.isnan(value_number)
+        else whole(choose(total_number, value_number))
+    )
 
 
 _REDUCERS: dict[str, Reducer] = {

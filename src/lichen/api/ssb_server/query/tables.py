@@ -71,9 +71,9 @@ class Order:
         for added in self._additions(message):
             record = message | added
             values = [at_path(record, field) for field in self.stored_fields]
-            if UNDEFINED not in values and seen.get(place := self.place(values)) != added:
-                seen[place] = added
-                yield place, added
+            if UNDEFINED not in values and seen.get(sort_key := self.place(values)) != added:
+                seen[sort_key] = added
+                yield sort_key, added
 
     def _entries(self, row: FoldRow) -> Iterable[tuple[str, bytes]]:
         value = {
@@ -83,7 +83,7 @@ class Order:
             "content": row.content,
         }
         message = {"value": value, "timestamp": row.received_ms}
-        return [("", place) for place, _ in self.listed(message)]
+        return [("", sort_key) for sort_key, _ in self.listed(message)]
 
 
 class Table(msgspec.Struct, frozen=True):
@@ -118,15 +118,15 @@ def _links(message: Record) -> list[Record]:
 
 def destinations(content: JsonValue) -> list[str]:
     """Return the links of ssb-backlinks: each id or ``#channel`` at any depth, once."""
-    found: dict[str, None] = {}
+    dests: dict[str, None] = {}
     for name, value in content.items() if isinstance(content, dict) else ():
         for text in _texts(value):
             dest = _channel(text) if name == "channel" else text
             if len(dest) <= CHANNEL_CHARACTERS_MAX and _CHANNEL.fullmatch(dest):
-                found[_channel(dest)] = None
+                dests[_channel(dest)] = None
             elif _is_id(dest):
-                found[dest] = None
-    return [*found]
+                dests[dest] = None
+    return [*dests]
 
 
 def relations(content: JsonValue) -> Iterator[tuple[str, list[object]]]:
@@ -152,7 +152,7 @@ def _details(name: str, dest: str, link: object, content: dict[str, JsonValue]) 
 
 def _without_objects(value: object) -> object:
     if isinstance(value, list):
-        return [_without_objects(each) for each in value]
+        return [_without_objects(element) for element in value]
     return encode_compact(value) if isinstance(value, dict) else value
 
 
@@ -160,8 +160,8 @@ def _texts(value: JsonValue) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, list | dict):
-        for each in value.values() if isinstance(value, dict) else value:
-            yield from _texts(each)
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from _texts(part)
 
 
 def _channel(text: str) -> str:
@@ -180,7 +180,7 @@ def _private(message: Record) -> list[Record]:
 
 def _table(table: str, additions: Additions, **orders: str) -> Table:
     return Table(
-        additions, {name: Order(table, name, each, additions) for name, each in orders.items()}
+        additions, {name: Order(table, name, fields, additions) for name, fields in orders.items()}
     )
 
 
@@ -226,10 +226,10 @@ class Plan(msgspec.Struct, frozen=True):
     def only_text(self, *field: str) -> str | None:
         """Return the string that a field equals throughout the range, if there is one."""
         fields = self.order.stored_fields if self.order else []
-        for each, low, high in zip(fields, self.low, self.high, strict=False):
+        for order_field, low, high in zip(fields, self.low, self.high, strict=False):
             if not isinstance(low, str) or low != high:
                 break
-            if each == field:
+            if order_field == field:
                 return low
         return None
 
@@ -242,7 +242,10 @@ class Plan(msgspec.Struct, frozen=True):
 
     def _ensures(self, pattern: object, *field: str) -> bool:
         if isinstance(pattern, dict) and pattern:
-            return all(self._ensures(each, *field, name) for name, each in pattern.items())
+            return all(
+                self._ensures(member_pattern, *field, name)
+                for name, member_pattern in pattern.items()
+            )
         # An index has U+FFFD for a lone surrogate too.
         return (
             isinstance(pattern, str)
@@ -264,12 +267,14 @@ def make_plan(table: Table, steps: list[JsonValue], named: JsonValue, *, reverse
         if table is not MESSAGES or (is_plain and not reverse):
             steps = steps[:-1]
     else:
-        scored = ((name, _score(table, each, pattern)) for name, each in table.orders.items())
+        scored = (
+            (name, _score(table, candidate, pattern)) for name, candidate in table.orders.items()
+        )
         scores = {name: score for name, score in scored if score}
         order = table.orders[max(scores, key=scores.__getitem__)] if scores else None
     bounds = [_bounds(at_path(pattern, field)) for field in (order.fields if order else ())]
-    low = [each[0] for each in bounds]
-    high = [each[1] for each in bounds]
+    low = [field_bounds[0] for field_bounds in bounds]
+    high = [field_bounds[1] for field_bounds in bounds]
     return Plan(table, order, low, high, scores, steps)
 
 
@@ -298,7 +303,7 @@ def _score(table: Table, order: Order, pattern: object) -> int:
 
 def _bounds(rule: object) -> Bounds:
     if isinstance(rule, list):
-        parts = [_bounds(each) for each in rule]
+        parts = [_bounds(element) for element in rule]
         return [low for low, _ in parts], [high for _, high in parts]
     if not isinstance(rule, dict):
         return _UNBOUNDED if rule in _UNBOUNDED else (rule, rule)

@@ -68,7 +68,9 @@ def to_text(value: object) -> str:
     if isinstance(value, str):
         return value
     if isinstance(value, list):
-        return ",".join("" if each in (None, UNDEFINED) else to_text(each) for each in value)
+        return ",".join(
+            "" if element in (None, UNDEFINED) else to_text(element) for element in value
+        )
     if isinstance(value, dict):
         return "[object Object]"
     return "undefined" if value is UNDEFINED else encode_compact(to_json(value))
@@ -114,9 +116,9 @@ def inverted(key: bytes) -> bytes:
 def to_json(value: object) -> JsonValue:
     """Return a value as JSON keeps it: undefined is omitted from objects, and null elsewhere."""
     if isinstance(value, dict):
-        return {name: to_json(each) for name, each in value.items() if each is not UNDEFINED}
+        return {name: to_json(part) for name, part in value.items() if part is not UNDEFINED}
     if isinstance(value, list):
-        return [to_json(each) for each in value]
+        return [to_json(element) for element in value]
     return value if isinstance(value, str | int | float) else None
 
 

@@ -233,7 +233,7 @@ def feed_pages(
 ) -> Iterator[list[Stored]]:
     """Yield the messages of a feed with a sequence within bounds, and ``received_no <= last``."""
     for part in ranges(*bounds.whole(0, log.received(feed)), reverse=reverse):
-        page = [each for each in log.run(feed, *part, EVERYTHING) if each.received_no <= last]
+        page = [stored for stored in log.run(feed, *part, EVERYTHING) if stored.received_no <= last]
         yield page[::-1] if reverse else page
 
 

@@ -78,10 +78,10 @@ class Index:
             with_entries = []
             for views, view in sides:
                 read = partial(view.page, views, span, at, (after, last), size)
-                while (found := views.if_shown(view.name, last, read)) is None:
+                while (side_hits := views.if_shown(view.name, last, read)) is None:
                     yield []
-                if found:
-                    hits += found
+                if side_hits:
+                    hits += side_hits
                     with_entries.append((views, view))
             sides = with_entries if len(hits) >= size else []
             if page := sorted(hits, reverse=span.reverse)[:size]:
@@ -122,10 +122,10 @@ class _IndexView:
         db.executemany(
             f"INSERT OR IGNORE INTO {self.name} VALUES(?,?,?)",
             [
-                (_mark(part), place, row.received_no)
+                (_mark(part), sort_key, row.received_no)
                 for row in rows
                 if self.file is None or is_visible(row)
-                for part, place in self._entries(row)
+                for part, sort_key in self._entries(row)
             ],
         )
 

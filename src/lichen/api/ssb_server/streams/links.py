@@ -45,10 +45,10 @@ def links_of(content: JsonValue) -> Iterator[tuple[str, str, dict[str, JsonValue
     if not isinstance(content, dict):
         return
     for rel, value in content.items():
-        for each in _listed(value):
-            dest = each.get("link") if isinstance(each, dict) else each
+        for link in _listed(value):
+            dest = link.get("link") if isinstance(link, dict) else link
             if isinstance(dest, str) and _is_link(dest):
-                yield rel, dest, each if isinstance(each, dict) else {"link": dest}
+                yield rel, dest, link if isinstance(link, dict) else {"link": dest}
 
 
 def _listed(value: JsonValue) -> Sequence[JsonValue]:
@@ -72,10 +72,10 @@ def _as_indexed(text: str) -> str:
 
 
 def _pairs(row: FoldRow) -> list[tuple[str, str]]:
-    found = links_of(row.content)
+    content_links = links_of(row.content)
     return [
         *dict.fromkeys(
-            (_as_indexed(rel[:REL_CHARACTERS_MAX]), _as_indexed(to)) for rel, to, _ in found
+            (_as_indexed(rel[:REL_CHARACTERS_MAX]), _as_indexed(to)) for rel, to, _ in content_links
         )
     ]
 
@@ -95,11 +95,11 @@ LINKS = Index("links", 1, _entries)
 def links(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{source, rel, dest, key}``. As in ssb-db, there is no ``limit``."""
     options = options_of(call, is_required=True)
-    asked = _Links(call, options)
-    if "." in asked.rel and len(asked.dest) > 1:
+    reader = _Links(call, options)
+    if "." in reader.rel and len(reader.dest) > 1:
         # Only Lichen names a link by its path, as in vote.link.
         return own.METHODS[LinkStream.METHOD].run(call)
-    return stream(call, flow_of({**options, "limit": None}), asked.old, asked.new, LINKS.ready)
+    return stream(call, flow_of({**options, "limit": None}), reader.old, reader.new, LINKS.ready)
 
 
 class _Links:
@@ -126,10 +126,16 @@ class _Links:
         store = self._service.store
         span = self._span()
         for hits in LINKS.pages(store, span, after, last):
-            found = [*self._wanted(hits, is_by_dest=span.part == _BY_DEST)]
-            read = store.log.at_numbers([*{number for number, _, _ in found}])
-            held = {each.received_no: each for each in read if _fits(each.author, self.source)}
-            yield [self._item(held[no], rel, dest) for no, rel, dest in found if no in held]
+            matches = [*self._wanted(hits, is_by_dest=span.part == _BY_DEST)]
+            messages = store.log.at_numbers([*{number for number, _, _ in matches}])
+            by_number = {
+                stored.received_no: stored
+                for stored in messages
+                if _fits(stored.author, self.source)
+            }
+            yield [
+                self._item(by_number[no], rel, dest) for no, rel, dest in matches if no in by_number
+            ]
 
     def new(self, after: int, last: int) -> Pages:
         """Yield the links of messages from the log."""
@@ -160,9 +166,9 @@ class _Links:
         return Span(part, first.encode(), first.encode() + HIGHEST, self._is_reverse)
 
     def _wanted(self, hits: Sequence[Hit], *, is_by_dest: bool) -> Iterator[tuple[int, str, str]]:
-        for place, number in hits:
-            assert isinstance(place, bytes), "as _entries makes them"
-            first, rel, last, _ = place.decode().split("\0")
+        for sort_key, number in hits:
+            assert isinstance(sort_key, bytes), "as _entries makes them"
+            first, rel, last, _ = sort_key.decode().split("\0")
             source, dest = (last, first) if is_by_dest else (first, last)
             if self._wants(rel, dest) and _fits(source, self.source[:SOURCE_CHARACTERS]):
                 yield number, rel, dest
@@ -187,8 +193,8 @@ class _Links:
         return Encoded(b'%b,"value":%b}' % (text[:-1], data) if self._has_values else text)
 
 
-def _fits(found: str, wanted: str) -> bool:
-    return not wanted or wanted in (found, found[0])
+def _fits(actual_id: str, wanted: str) -> bool:
+    return not wanted or wanted in (actual_id, actual_id[0])
 
 
 def _end_of(options: Options, name: str) -> str:

@@ -111,9 +111,11 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the feed ``id`` from ``seq`` on, as it is replicated: nothing is decrypted."""
     if call.args and isinstance(call.args[0], str):  # ssb-db takes this form, and sends nothing
         return _stream_feed(call, {"id": call.args[0], "limit": 0})
-    given = options_of(call, is_required=True)
-    options = {name: given.get(name) for name in ("id", "live", "old", "limit", "keys", "values")}
-    options["gte"] = number_of(given, "sequence") or number_of(given, "seq")
+    call_options = options_of(call, is_required=True)
+    options = {
+        name: call_options.get(name) for name in ("id", "live", "old", "limit", "keys", "values")
+    }
+    options["gte"] = number_of(call_options, "sequence") or number_of(call_options, "seq")
     return _stream_feed(call, {**options, "sync": False})
 
 
@@ -137,7 +139,9 @@ def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
             if not numbers:
                 return
             page = log.at_numbers(numbers)
-            yield form.items([each for each in page if bounds.low <= each.sequence <= bounds.high])
+            yield form.items(
+                [stored for stored in page if bounds.low <= stored.sequence <= bounds.high]
+            )
             after = numbers[-1]
 
     return stream(call, flow_of(options), old, new)
@@ -149,8 +153,8 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     options: Options = {"type": first} if isinstance(first, str) else call.options()
     kind = options.get("type")
     if not isinstance(kind, str):
-        words = N_("{method} takes a type.", method="messagesByType")
-        raise missing("type", "string", ApiError("usage", words))
+        message = N_("{method} takes a type.", method="messagesByType")
+        raise missing("type", "string", ApiError("usage", message))
     store = call.service.store
     keyring = call.service.keyring
     log = call.service.store.log
@@ -167,7 +171,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 
     def new(after: int, last: int) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last)):
-            yield form.items([each for each in page if row_of(each).type == kind])
+            yield form.items([stored for stored in page if row_of(stored).type == kind])
 
     return stream(call, flow_of(options), old, new, index.ready)
 
@@ -195,8 +199,10 @@ def create_feed_stream(call: OwnCall) -> AsyncIterator[Item]:
 
     def new(after: int, last: int) -> Pages:
         for page in log_pages(store.log, after, last):
-            times = {each.received_no: claimed_ms(decode_row(each)) for each in page}
-            within = [each for each in page if bounds.low <= times[each.received_no] <= bounds.high]
+            times = {stored.received_no: claimed_ms(decode_row(stored)) for stored in page}
+            within = [
+                stored for stored in page if bounds.low <= times[stored.received_no] <= bounds.high
+            ]
             yield items(within, times)
 
     return stream(call, flow_of(options), old, new, CLAIMED.ready)
