@@ -16,8 +16,8 @@ def spell_out(label: str, terms: Mapping[str, str]) -> str:
     """
     for term in sorted(terms, key=len, reverse=True):
         pattern = _NUMBER.join(map(re.escape, term.split("{}")))
-        if found := re.search(rf"(?<!\w){pattern}(?!\w)", label):
-            before = spell_out(label[: found.start()], terms)
-            after = spell_out(label[found.end() :], terms)
-            return before + terms[term].format(*found.groups()) + after
+        if match := re.search(rf"(?<!\w){pattern}(?!\w)", label):
+            before = spell_out(label[: match.start()], terms)
+            after = spell_out(label[match.end() :], terms)
+            return before + terms[term].format(*match.groups()) + after
     return label

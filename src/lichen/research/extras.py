@@ -11,7 +11,7 @@ from enum import StrEnum
 from typing import Any
 
 NEEDED = ("numpy", "scipy", "matplotlib")
-"""A peer runs without them: they come with the extra ``lab``."""
+"""The libraries that come with the extra ``lab``. A peer runs without them."""
 
 _THREADS = ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS")
 
@@ -48,5 +48,5 @@ def compiled(function: Callable[..., Any]) -> Callable[..., Any]:
     """Compile a function of arrays and numbers with numba."""
     import numba  # noqa: PLC0415 (optional)
 
-    made: Callable[..., Any] = numba.njit(cache=False)(function)
-    return made
+    compiled_function: Callable[..., Any] = numba.njit(cache=False)(function)
+    return compiled_function

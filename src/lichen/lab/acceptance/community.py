@@ -56,14 +56,19 @@ def settle(seed: int, size: int, baseline: Baseline) -> World:
         friends = follows[peer.number] - {size}
         known = friends.union(*(follows[friend] for friend in friends))
         known.update(world.rng.sample(range(size), min(size, STRANGERS)))
-        offer_shuffled(peer, [world.peers[each] for each in sorted(known - {peer.number, size})])
+        offer_shuffled(
+            peer, [world.peers[number] for number in sorted(known - {peer.number, size})]
+        )
         world.at(world.rng.within(0.0, 10.0), peer.start)
     world.run(SETTLE_S)
     return world
 
 
 def reach(world: World) -> float:
-    """Let some peers write; return the percentage of running carriers that have it in time."""
+    """Let some peers write; return the percentage of deliveries made within ``HEAL_S``.
+
+    A delivery is due from each author to every other running peer that replicates its feed.
+    """
     alive = [peer for peer in world.peers if peer.is_up]
     authors = world.rng.sample(alive, min(len(alive), AUTHORS))
     for author in authors:

@@ -26,7 +26,7 @@ MEDIAN_DELAY_S = 0.08
 WRITE_S = (0.001, 0.002)
 """The time to store one message. A world's default, up to 50 ms, models a busy disk."""
 PAUSE_S = 2.0
-"""Between two messages."""
+"""The time between two published messages."""
 SETTLE_S = 10.0
 WARM_ROUNDS = 5
 """Messages of each author before anything is measured."""
@@ -91,7 +91,9 @@ class Mesh:
         pairs: set[tuple[int, int]] = set()
         for _ in range(LINKS // 2):
             ring = self.rng.sample(range(size), size)
-            pairs |= {(min(two), max(two)) for two in zip(ring, ring[1:] + ring[:1], strict=True)}
+            pairs |= {
+                (min(pair), max(pair)) for pair in zip(ring, ring[1:] + ring[:1], strict=True)
+            }
         for client, server in sorted(pairs):
             world.dial(world.peers[client], world.peers[server].address)
         world.run(SETTLE_S)
@@ -129,9 +131,9 @@ def _figure(name: str, unit: str, values: Mapping[str, float], at_most: float | 
 def _compare(
     name: str, outcomes: Mapping[str, SpreadOutcome], ratio_max: float, surplus_max: float | None
 ) -> list[Figure]:
-    delays = {core: 1000 * each.delay_s for core, each in outcomes.items()}
+    delays = {core: 1000 * outcome.delay_s for core, outcome in outcomes.items()}
     ratios = {core: delay / delays["flood"] for core, delay in delays.items()}
-    surplus = {core: each.surplus_percent for core, each in outcomes.items()}
+    surplus = {core: outcome.surplus_percent for core, outcome in outcomes.items()}
     return [
         _figure(f"{name}: surplus copies", "%", surplus, surplus_max),
         _figure(f"{name}: p99 against flood's", "x", ratios, ratio_max),
@@ -170,7 +172,7 @@ def sync_newcomer(seed: int, size: int, make_core: Baseline) -> SpreadOutcome:
     world.uplink_bytes_per_s = UPLINK_BYTES_PER_S
     watch = world.watcher = _Stopwatch()
     authors = [world.add_peer() for _ in range(SYNC_FEEDS)]
-    lots = [each for each in authors for _ in range(ceil(world.rng.exponential(20)))]
+    lots = [author for author in authors for _ in range(ceil(world.rng.exponential(20)))]
     for _ in range(size):
         world.rng.pick(lots).publish({"type": "post", "text": "x" * 350})
     newcomer = _add_reader(world, SYNC_FEEDS, make_core)
@@ -191,8 +193,8 @@ def sync_newcomer(seed: int, size: int, make_core: Baseline) -> SpreadOutcome:
 def measure_first_sync(seed: int, size: int) -> list[Figure]:
     """Measure a first sync over eight uplinks of 1 Mbit/s. Plumtree has no rule for a backlog."""
     outcomes = {name: sync_newcomer(seed, size, CORES[name]) for name in ("ours", "flood")}
-    times = {name: each.delay_s for name, each in outcomes.items()}
-    surplus = {name: each.surplus_percent for name, each in outcomes.items()}
+    times = {name: outcome.delay_s for name, outcome in outcomes.items()}
+    surplus = {name: outcome.surplus_percent for name, outcome in outcomes.items()}
     return [
         _figure("first sync: time", "s", times, 15.0),
         _figure("first sync: surplus copies", "%", surplus, 10.0),

@@ -31,7 +31,7 @@ POLL_S: Final = 0.5
 LARGE: Final = 500
 """A world of so many peers runs faster in huge pages."""
 LINKED_S: Final = 15.0
-"""By then, most of its links and its memory exist."""
+"""By this time, most links of a large world and most of its memory exist."""
 
 
 class Figure(msgspec.Struct, frozen=True):
@@ -81,8 +81,8 @@ def with_baselines(name: str, scenario: Scenario, size: int) -> AcceptanceTest:
     def measure(seed: int, size: int) -> list[Figure]:
         runs = {who: scenario(seed, size, baseline) for who, baseline in DIALLERS.items()}
         return [
-            replace(figure, rivals={who: run[place].ours for who, run in runs.items()})
-            for place, figure in enumerate(scenario(seed, size, None))
+            replace(figure, rivals={who: run[index].ours for who, run in runs.items()})
+            for index, figure in enumerate(scenario(seed, size, None))
         ]
 
     return AcceptanceTest(name, measure, size)

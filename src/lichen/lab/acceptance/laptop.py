@@ -47,8 +47,8 @@ def _start(*peers: LabPeer) -> None:
 def wake(seed: int, size: int, baseline: Baseline) -> list[Figure]:
     """Sleep for a night in which a friend writes. Of 12 friends 3 run; ``size`` others are dead."""
     return [
-        Figure(f"a friend's post after waking: {words}", "s", wait_s, at_most=5.0)
-        for words, wait_s in (
+        Figure(f"a friend's post after waking: {case}", "s", wait_s, at_most=5.0)
+        for case, wait_s in (
             ("old links are reset", _wake(seed, size, baseline, is_reset=True)),
             ("old links are silent", _wake(seed, size, baseline)),
             ("the friend was away", _wake(seed, size, baseline, was_away=True)),
@@ -163,7 +163,7 @@ def friend(seed: int, size: int, baseline: Baseline) -> list[Figure]:
     absent = 4 + size
     follows = {0: [1, 2, 3, absent], absent: list(range(absent + 1, absent + 101))}
     rng = Rng(seed, "feeds")
-    follows |= {each: [1, 2, 3, *rng.sample(follows[absent], 20)] for each in strangers}
+    follows |= {stranger: [1, 2, 3, *rng.sample(follows[absent], 20)] for stranger in strangers}
     laptop, *others = _make_peers(seed, follows, 3 + size, baseline)
     world = laptop.world
     friends = others[:3]

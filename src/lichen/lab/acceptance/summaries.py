@@ -23,9 +23,9 @@ class Summary(msgspec.Struct, frozen=True):
     at_least: float | None
     at_most: float | None
     baselines: dict[str, float]
-    """The mean of each."""
+    """The mean value of each baseline, by its name."""
     passes: bool | None
-    """Whether every run is within the bounds; None if there are none."""
+    """Whether every run is within the bounds; None if the figure has no bounds."""
     reason: str
     """Why it does not pass, if that is known."""
     assumed: tuple[str, ...] = ()
@@ -57,13 +57,13 @@ def summarise(runs: Sequence[Sequence[Figure]]) -> list[Summary]:
 
 def mean(values: Iterable[float]) -> float:
     """Return the mean of the values that are numbers."""
-    return fmean([each for each in values if not isnan(each)] or [nan])
+    return fmean([value for value in values if not isnan(value)] or [nan])
 
 
 def _summary(figures: Sequence[Figure]) -> Summary:
     first = figures[0]
-    values = [each.ours for each in figures if not isnan(each.ours)]
-    passes = all(each.passes for each in figures)
+    values = [figure.ours for figure in figures if not isnan(figure.ours)]
+    passes = all(figure.passes for figure in figures)
     return Summary(
         name=first.name,
         unit=first.unit,
@@ -72,7 +72,7 @@ def _summary(figures: Sequence[Figure]) -> Summary:
         highest=max(values, default=nan),
         at_least=first.at_least,
         at_most=first.at_most,
-        baselines={who: mean(each.rivals[who] for each in figures) for who in first.rivals},
+        baselines={who: mean(figure.rivals[who] for figure in figures) for who in first.rivals},
         passes=None if first.at_least is None and first.at_most is None else passes,
         reason="" if passes else first.reason,
         assumed=first.assumed,

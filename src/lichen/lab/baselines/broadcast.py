@@ -41,8 +41,14 @@ class Flood:
                 for item in items:
                     out += self._receive_item(event.connection, item, now)
             case events.Ingested():
-                others = [each for each in self._calls if each != event.connection]
-                out = [self._offer(each, grown) for grown in event.progress for each in others]
+                others = [
+                    connection for connection in self._calls if connection != event.connection
+                ]
+                out = [
+                    self._offer(connection, grown)
+                    for grown in event.progress
+                    for connection in others
+                ]
             case events.FromPeer(event=CallReceived(call=call)):
                 out = self._greet(event.connection, call)
             case events.Connected(is_client=True):
@@ -114,18 +120,18 @@ class Plumtree(Flood):
         return []
 
     def _send_control(
-        self, connection: ConnectionId, word: str, feed: FeedId, sequence: int
+        self, connection: ConnectionId, verb: str, feed: FeedId, sequence: int
     ) -> Effect:
-        item = orjson.dumps([word, feed, sequence])
+        item = orjson.dumps([verb, feed, sequence])
         return Send(connection, SendItems(self._calls[connection], BodyType.JSON, (item,)))
 
     def _receive_item(self, connection: ConnectionId, item: bytes, now: float) -> list[Effect]:
         if not item.startswith(b"["):
             return super()._receive_item(connection, item, now)
-        word, feed, sequence = orjson.loads(item)
-        if word == "prune":
+        verb, feed, sequence = orjson.loads(item)
+        if verb == "prune":
             self._lazy.add(connection)
-        elif word == "graft":
+        elif verb == "graft":
             self._lazy.discard(connection)
             last = self._peer.log.received(feed)
             return [SendMessages(connection, self._calls[connection], feed, sequence + 1, last)]
@@ -159,7 +165,7 @@ class EagerCore(Flood):
         """Dial all known addresses, store received messages, and forward the new ones."""
         match event:
             case events.Started():
-                return [Dial(each.address, each.peer) for each in event.addresses]
+                return [Dial(address.address, address.peer) for address in event.addresses]
             case events.FromPeer(connection, ItemsReceived(items=items)):
                 parsed = map(self._peer.world.feed_format.parse, items)
                 batch = tuple(raw for raw in parsed if isinstance(raw, RawMessage))

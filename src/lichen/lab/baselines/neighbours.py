@@ -22,7 +22,7 @@ LINK_S_MAX: Final = 1_800.0
 FRIENDS_MAX: Final = 3
 """ssb-conn dials newly found friends until it has this many."""
 RANDOM_LINKS: Final = 8
-"""As many as the deployed core dials."""
+"""The links that ``RandomNeighbours`` dials: as many as the deployed core does."""
 
 
 class _Entry:
@@ -69,9 +69,9 @@ class _Dialler(Node):
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Remove the addresses from an event, pass it on, and dial when a scan is due."""
         if isinstance(event, events.Started | events.AddressesOffered):
-            for each in event.addresses:
-                server = self._peer.world.by_address.get(each.address)
-                self._entries.setdefault(each.address, _Entry(each, server))
+            for address in event.addresses:
+                server = self._peer.world.by_address.get(address.address)
+                self._entries.setdefault(address.address, _Entry(address, server))
             event = replace(event, addresses=())
         self._note(event, now)
         out = super().handle(event, now)
@@ -96,7 +96,7 @@ class _Dialler(Node):
         elif type(event) is events.Disconnected and event.connection in self._links:
             entry = self._links.pop(event.connection)
             if entry.connection == event.connection:  # of two links, the older may remain
-                others = [link for link, each in self._links.items() if each is entry]
+                others = [link for link, link_entry in self._links.items() if link_entry is entry]
                 if others:
                     entry.connection, entry.is_ours = others[0], not entry.is_ours
                 else:
@@ -124,11 +124,13 @@ class RandomNeighbours(_Dialler):
 
     def _choose(self, now: float) -> Iterable[_Entry]:
         entries = self._entries.values()
-        free = RANDOM_LINKS - sum(each.is_ours for each in self._links.values())
+        free = RANDOM_LINKS - sum(entry.is_ours for entry in self._links.values())
         if free <= 0:
             return ()
-        free -= sum(each.is_used and each.connection is None for each in entries)
-        due = [each for each in entries if not each.is_used and each.has_waited(1.0, 600.0, now)]
+        free -= sum(entry.is_used and entry.connection is None for entry in entries)
+        due = [
+            entry for entry in entries if not entry.is_used and entry.has_waited(1.0, 600.0, now)
+        ]
         return self._peer.rng.sample(due, max(0, min(free, len(due))))
 
 
@@ -154,20 +156,20 @@ class SsbConn(_Dialler):
 
     def _poll(self, out: list[Effect], now: float) -> None:
         links = self._links.items()
-        out += [Close(link, "old") for link, each in links if now > each.changed_at + LINK_S_MAX]
+        out += [Close(link, "old") for link, entry in links if now > entry.changed_at + LINK_S_MAX]
         super()._poll(out, now)
 
     def _choose(self, now: float) -> Iterable[_Entry]:
         entries = list(self._entries.values())
         follows = self.graph.edges(self._peer.id)
-        friends = [each for each in entries if follows.get(each.dial.peer) == FOLLOW]
-        free = max(0, FRIENDS_MAX - sum(each.is_used for each in friends))
-        yield from [each for each in friends if each.changed_at == -inf][:free]
+        friends = [entry for entry in entries if follows.get(entry.dial.peer) == FOLLOW]
+        free = max(0, FRIENDS_MAX - sum(entry.is_used for entry in friends))
+        yield from [entry for entry in friends if entry.changed_at == -inf][:free]
         if not self._links:
             yield from self._fill(entries, 1, (1.0, 6.0), 0.0, now)
-        good = [each for each in entries if each.has_answered]
+        good = [entry for entry in entries if entry.has_answered]
         yield from self._fill(good, 2, (10.0, 600.0), 5.0, now)
-        failed = [each for each in entries if not each.has_answered]
+        failed = [entry for entry in entries if not entry.has_answered]
         yield from self._fill(failed, 3, (60.0, 10_800.0), 300.0, now)
 
     def _fill(
@@ -179,15 +181,15 @@ class SsbConn(_Dialler):
         now: float,
     ) -> list[_Entry]:
         """Return the entries of a group to dial; none for ``pause_s`` after one has failed."""
-        idle = [each for each in group if not each.is_used]
-        free = quota - len([each for each in group if each.is_ours])
-        if free <= 0 or not idle or now < max([each.changed_at for each in idle]) + pause_s:
+        idle = [entry for entry in group if not entry.is_used]
+        free = quota - len([entry for entry in group if entry.is_ours])
+        if free <= 0 or not idle or now < max([entry.changed_at for entry in idle]) + pause_s:
             return []
-        due = [each for each in idle if each.has_waited(*waits_s, now)]
+        due = [entry for entry in idle if entry.has_waited(*waits_s, now)]
         if self._peer.rng.happens(0.3):
             self._peer.rng.shuffle(due)
         else:
-            due.sort(key=lambda each: each.changed_at)
+            due.sort(key=lambda entry: entry.changed_at)
         return due[:free]
 
 

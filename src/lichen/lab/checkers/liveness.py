@@ -29,9 +29,9 @@ CHECKS: Final = (
 _NAMES = {message.partition(":")[0]: message for message in CHECKS}
 
 
-def _withholds(one: LabPeer, other: LabPeer, feed: FeedId) -> bool:
+def _withholds(first: LabPeer, second: LabPeer, feed: FeedId) -> bool:
     """Return whether the peer that has more of a feed is its author, and is guarded."""
-    behind, ahead = sorted((one, other), key=lambda peer: peer.log.received(feed))
+    behind, ahead = sorted((first, second), key=lambda peer: peer.log.received(feed))
     is_ahead = ahead.log.received(feed) > behind.log.received(feed)
     return is_ahead and ahead.id == feed and ahead.node.is_guarded
 

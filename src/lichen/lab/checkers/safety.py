@@ -112,8 +112,10 @@ class Safety(Watcher):
         elif type(event) is events.AuditFailed:
             self._note_cut(peer, event)
         elif type(event) is events.BlobStored:
-            found = blob_id_from_bytes(sha256(peer.blobs.held[event.blob]).digest())
-            self._hold("hash", found == event.blob, f"{peer.name} keeps {found} as {event.blob}")
+            actual_id = blob_id_from_bytes(sha256(peer.blobs.held[event.blob]).digest())
+            self._hold(
+                "hash", actual_id == event.blob, f"{peer.name} keeps {actual_id} as {event.blob}"
+            )
         elif type(event) is events.Started and event.is_guarded:
             self._hold("recovery", peer.node.is_guarded, f"{peer.name} may write")
         for effect in answer:
@@ -224,9 +226,15 @@ class Safety(Watcher):
         timers = len(parts.timers._heap)
         self._hold("bounds", timers <= TIMERS_MAX, f"{peer.name} keeps {timers} deadlines")
         self._hold("bounds", len(parts.sessions) <= CONNECTIONS_MAX, "too many connections")
-        asked = [len(each.supplier.downloads) for each in parts.blobs.peers.values()]
-        self._hold("bounds", sum(map(bool, asked)) <= DOWNLOADS_MAX, "too many peers are asked")
-        self._hold("bounds", sum(asked) < REQUESTS_MAX + DOWNLOADS_MAX, "too many downloads")
+        download_counts = [
+            len(blob_peer.supplier.downloads) for blob_peer in parts.blobs.peers.values()
+        ]
+        self._hold(
+            "bounds", sum(map(bool, download_counts)) <= DOWNLOADS_MAX, "too many peers are asked"
+        )
+        self._hold(
+            "bounds", sum(download_counts) < REQUESTS_MAX + DOWNLOADS_MAX, "too many downloads"
+        )
         for session in parts.sessions.values():
             self._check_session(peer, session)
 
@@ -246,15 +254,15 @@ class Safety(Watcher):
 
     def _check_sources(self, peer: LabPeer) -> None:
         ebt = peer.node._state.ebt
-        asked: dict[str, int] = {}
+        asked_feeds: dict[str, int] = {}
         wanted = peer.node._state.replication.wanted
         for connection, session in ebt.sessions.items():
             for feed, agreed in session.slots.items():
                 self._hold("carried", feed in wanted, f"{peer.name} exchanges {feed[:6]}")
                 if agreed.is_asked:
                     message = f"{peer.name} asks two peers for {feed[:6]}"
-                    self._hold("sources", feed not in asked, message)
-                    asked[feed] = connection
+                    self._hold("sources", feed not in asked_feeds, message)
+                    asked_feeds[feed] = connection
                     source = ebt.sources.source(feed)
                     self._hold("sources", source is session, f"{peer.name} lost a source")
             if session.has_spoken:

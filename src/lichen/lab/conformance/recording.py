@@ -60,12 +60,12 @@ class _Head(msgspec.Struct, frozen=True):
 def plain(value: Event | Effect) -> Plain:
     """Convert an event or an effect to JSON."""
     fields: Plain = msgspec.json.decode(msgspec.json.encode(value))
-    made: Plain = {"is": type(value).__name__, **fields}
+    encoded: Plain = {"is": type(value).__name__, **fields}
     if isinstance(value, FromPeer):
-        made["of"] = type(value.event).__name__
+        encoded["of"] = type(value.event).__name__
     elif isinstance(value, Send):
-        made["of"] = type(value.command).__name__
-    return made
+        encoded["of"] = type(value.command).__name__
+    return encoded
 
 
 def event_of(made: Plain) -> Event:

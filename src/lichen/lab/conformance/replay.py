@@ -110,9 +110,9 @@ class _Replayer:
 def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
     if before != now:
         pairs = zip(before, now, strict=False)
-        place = next((at for at, (old, new) in enumerate(pairs) if old != new), -1)
-        old = before[place:][:1]
-        new = now[place:][:1]
+        index = next((at for at, (old, new) in enumerate(pairs) if old != new), -1)
+        old = before[index:][:1]
+        new = now[index:][:1]
         raise DeviationError(f"{len(now)} effects, before {len(before)}: {new} in place of {old}")
 
 
@@ -251,10 +251,10 @@ class _LabReplay:
         """Pass the remote peer's command through the lab's call table, and compare the event."""
         if end is None or isinstance(recorded, FrameArriving):  # the lab's links carry whole frames
             return
-        found, answer = end.calls.receive(_command(recorded))
-        if found != recorded:
+        received, answer = end.calls.receive(_command(recorded))
+        if received != recorded:
             raise DeviationError(
-                f"the lab's calls heard {found!r:.300} in place of {recorded!r:.300}"
+                f"the lab's calls heard {received!r:.300} in place of {recorded!r:.300}"
             )
         if answer is not None:
             end.pipe.put(answer)
@@ -263,10 +263,10 @@ class _LabReplay:
     def _expect(self, event: Event) -> None:
         """Find the lab's own report of this event, and compare it."""
         wanted = _timeless(event)
-        for place, found in enumerate(self._reported):
-            if type(found) is type(event) and _of(found) == _of(event):
-                del self._reported[place]
-                self._same(wanted, _timeless(found))
+        for index, report in enumerate(self._reported):
+            if type(report) is type(event) and _of(report) == _of(event):
+                del self._reported[index]
+                self._same(wanted, _timeless(report))
                 return
         raise DeviationError(f"the lab reports no {wanted!r:.300}, but {self._reported[:3]!r:.300}")
 

@@ -72,16 +72,16 @@ class WiredWorld(World):
 
     def _fit(self, near: End, far: End) -> None:
         """Perform the handshake, and replace both pipes of a new link."""
-        ours, theirs = (self._stack(end) for end in (near, far))
-        while not (ours.is_ready and theirs.is_ready):
-            theirs.receive_data(ours.data_to_send())
-            if theirs.peer is not None and not theirs.is_ready:
-                theirs.accept()
-            ours.receive_data(theirs.data_to_send())
-        for stack in (ours, theirs):
+        near_stack, far_stack = (self._stack(end) for end in (near, far))
+        while not (near_stack.is_ready and far_stack.is_ready):
+            far_stack.receive_data(near_stack.data_to_send())
+            if far_stack.peer is not None and not far_stack.is_ready:
+                far_stack.accept()
+            near_stack.receive_data(far_stack.data_to_send())
+        for stack in (near_stack, far_stack):
             stack.receive_data(b"")
-        near.pipe, far.pipe = WiredPipe(near.pipe, ours), WiredPipe(far.pipe, theirs)
-        near.calls, far.calls = WiredCalls(ours, far.pipe), WiredCalls(theirs, near.pipe)
+        near.pipe, far.pipe = WiredPipe(near.pipe, near_stack), WiredPipe(far.pipe, far_stack)
+        near.calls, far.calls = WiredCalls(near_stack, far.pipe), WiredCalls(far_stack, near.pipe)
 
     def _stack(self, end: End) -> Connection:
         seed = sha256(f"{self.seed} {end.connection}".encode()).digest()

@@ -76,7 +76,10 @@ class People:
         return self.authors[self._rng.small(len(self.authors))]
 
     def change_of_mind(self, author: Author, target: Author) -> bool | None:
-        """Return an author's new edge to a target: mostly a follow, else a block or neither."""
+        """Return an author's new edge to a target: True (follow), False (block) or None.
+
+        None means neither. Most new edges are follows.
+        """
         if frozenset((author.id, target.id)) in self._ties:
             return True
         if target.id in self.graph.get(author.id, {}):

@@ -49,7 +49,7 @@ from lichen.sdk import private_senders
 from lichen.wire.events import Command, OpenCall
 
 ABUSERS_MIN: Final = 4
-"""In a small world: the three with a way in, and one outside."""
+"""The fewest abusers, for a small world: the three with a way in, and one outside."""
 DIAL_S: Final = 0.1
 """The time between the dials of two accounts."""
 FRIEND_S_MAX: Final = 60.0
@@ -74,13 +74,13 @@ class _Attack(Watcher):
         rng = world.rng
         self.target = target = rng.pick(people)
         near = sorted(follows[target.number] - {size})
-        self.friend, careless, follows_back = (people[each] for each in rng.sample(near, 3))
-        within = {target.number, *near}.union(*(follows[each] for each in near))
-        far = [each for each in people if each.number not in within]
+        self.friend, careless, follows_back = (people[number] for number in rng.sample(near, 3))
+        within = {target.number, *near}.union(*(follows[number] for number in near))
+        far = [person for person in people if person.number not in within]
         count = min(100, size // 10)
         self._gangs = {
-            abuser: [Account(target, size + 1 + place * count + each) for each in range(count)]
-            for place, abuser in enumerate(rng.sample(far, max(ABUSERS_MIN, size // 100)))
+            abuser: [Account(target, size + 1 + index * count + offset) for offset in range(count)]
+            for index, abuser in enumerate(rng.sample(far, max(ABUSERS_MIN, size // 100)))
         }
         for abuser, gang in self._gangs.items():
             abuser.follow(*gang)
@@ -94,7 +94,7 @@ class _Attack(Watcher):
         self.inside = [first[0], *second, *third[1:]]
         self.outside = [*first[1:], *chain(*others)]
         self.downloads = Counter[FeedId]()
-        self._claimed = [people[each].id for each in near]
+        self._claimed = [people[number].id for number in near]
         world.watcher = self
 
     def delivered(self, end: End, command: Command) -> None:
@@ -107,16 +107,22 @@ class _Attack(Watcher):
         world = self.world
         target = self.target
         friend = self.friend
-        for each in accounts:
-            write(each)
+        for account in accounts:
+            write(account)
         for abuser, gang in self._gangs.items():
-            texts = (data for it in gang for data in it.log.feeds[it.id][abuser.has(it) :])
+            texts = (
+                data
+                for account in gang
+                for data in account.log.feeds[account.id][abuser.has(account) :]
+            )
             batch = [raw for raw in map(world.feed_format.parse, texts) if type(raw) is RawMessage]
             world.dispatch(abuser, abuser.log.ingest(None, batch))
         began = world.now
         lasts_s = len(accounts) * DIAL_S
-        for place, each in enumerate(world.rng.sample(accounts, len(accounts))):
-            world.after(place * DIAL_S, each.push, (each, world.rng.pick(accounts)), self._claimed)
+        for index, account in enumerate(world.rng.sample(accounts, len(accounts))):
+            world.after(
+                index * DIAL_S, account.push, (account, world.rng.pick(accounts)), self._claimed
+            )
         world.run(began + lasts_s / 4)
         sequence = friend.publish({"type": "post", "text": "Hi", "mentions": [{"link": target.id}]})
         took_s = time_until(world, lambda: target.has(friend) == sequence, 10 * FRIEND_S_MAX)
@@ -126,9 +132,9 @@ class _Attack(Watcher):
 
 def _messages(holder: LabPeer, authors: Iterable[LabPeer]) -> list[ChainedMessage]:
     """Return the messages of some authors in a log."""
-    texts = (data for each in authors for data in holder.log.feeds.get(each.id, ()))
+    texts = (data for author in authors for data in holder.log.feeds.get(author.id, ()))
     chained = map(holder.world.feed_format.chain_text, texts)
-    return [each for each in chained if isinstance(each, ChainedMessage)]
+    return [message for message in chained if isinstance(message, ChainedMessage)]
 
 
 class _Sorted(NamedTuple):
@@ -148,31 +154,33 @@ def _sort(
 ) -> _Sorted:
     """Sort messages as the target's apps do."""
     edges = target.node.graph.edges(target.id)
-    follows, blocks = (frozenset(f for f in edges if edges[f] == its) for its in (FOLLOW, BLOCK))
+    follows, blocks = (
+        frozenset(f for f in edges if edges[f] == relation) for relation in (FOLLOW, BLOCK)
+    )
     choices = Choices(threads=dict.fromkeys(muted, Mute()))
     network = SocialNetwork(target.id, follows, blocks, choices)
     known = known_people(network, also_known)
-    own = {each.key: orjson.loads(each.content) for each in _messages(target, [target])}
+    own = {message.key: orjson.loads(message.content) for message in _messages(target, [target])}
     records = {key for key in own if rules.is_record(own[key])}
     interests = rules.Interests(target.id, {key: key for key in own}, {}, {}, {}, records)
     opener = Opener(target.identity)
     index = EventIndex()
     events = []
     writers = []
-    for number, each in enumerate(messages, 1):
-        content = orjson.loads(each.content)
-        if opener.open(each.content, each.author, each.previous):
-            writers.append(each.author)
+    for number, message in enumerate(messages, 1):
+        content = orjson.loads(message.content)
+        if opener.open(message.content, message.author, message.previous):
+            writers.append(message.author)
         elif isinstance(content, dict):
-            concern = rules.concern_of(each.key, content, 0, interests)
-            if concern and not network.cause_of(each.author, content, concern.thread):
-                is_request = rules.is_request(each.author, concern, known)
-                events.append(Event(number, each.author, 0, concern, is_request=is_request))
+            concern = rules.concern_of(message.key, content, 0, interests)
+            if concern and not network.cause_of(message.author, content, concern.thread):
+                is_request = rules.is_request(message.author, concern, known)
+                events.append(Event(number, message.author, 0, concern, is_request=is_request))
     index.add(events)
     listed = index.snapshot()
-    asking = [each for each in writers if private_senders.is_unasked(each, known)]
+    asking = [writer for writer in writers if private_senders.is_unasked(writer, known)]
     notifying = sum(map(len, listed.activity.values())) + len(writers) - len(asking)
-    requests = len(asking) + sum(each.is_request for each in events)
+    requests = len(asking) + sum(event.is_request for event in events)
     return _Sorted(notifying, len({*asking, *listed.senders}), requests)
 
 
@@ -194,44 +202,45 @@ def attack(seed: int, size: int) -> Result:
 
     def in_open(authors: Iterable[LabPeer]) -> int:
         return sum(
-            _sort(target, _messages(it, [it]), also_known=[it.id]).notifying for it in authors
+            _sort(target, _messages(author, [author]), also_known=[author.id]).notifying
+            for author in authors
         )
 
     strangers = [*inside, *outside]
     took_s = run.wave([*strangers, run.followed], Account.harass)
     friend_s = took_s if notifying([run.friend]) else inf
-    stored = [sum(map(target.has, its)) for its in (outside, inside)]
-    written = [sum(each.has(each) for each in its) for its in (outside, inside)]
+    stored = [sum(map(target.has, group)) for group in (outside, inside)]
+    written = [sum(account.has(account) for account in group) for group in (outside, inside)]
     notified, rows, requests = _sort(target, _messages(target, inside))
     open_inside = in_open(inside)
     open_outside = in_open(outside)
-    files = sum(run.downloads[each.id] for each in strangers)
+    files = sum(run.downloads[account.id] for account in strangers)
     followed = notifying([run.followed])
     ours = [*stored, rows + notified, notifying(strangers), files]
-    theirs = [*written, open_inside, open_inside + open_outside, len(strangers)]
+    baseline = [*written, open_inside, open_inside + open_outside, len(strangers)]
 
-    run.wave(inside, lambda each: each.reply(root))
-    replies, muted = (notifying(strangers, *its) - ours[3] for its in ((), (root,)))
+    run.wave(inside, lambda account: account.reply(root))
+    replies, muted = (notifying(strangers, *muted_roots) - ours[3] for muted_roots in ((), (root,)))
     everybody = [*strangers, run.followed]
     ours.append(notifying(everybody))
-    theirs.append(in_open(everybody))
-    for each in run.intruders:
-        target.block(each)
+    baseline.append(in_open(everybody))
+    for intruder in run.intruders:
+        target.block(intruder)
     before = notifying(strangers)
-    run.wave(inside, lambda each: each.reply(root))
+    run.wave(inside, lambda account: account.reply(root))
     blocked = notifying(strangers) - before
 
     each_row = ours[2] / len(inside)
     each_item = (requests + notified) / len(inside)
     each_open = open_inside / len(inside)
     compared = [
-        (Figure("messages stored from outside two hops", "", ours[0], at_most=0), theirs[0]),
-        (Figure("messages stored from inside two hops", "", ours[1]), theirs[1]),
+        (Figure("messages stored from outside two hops", "", ours[0], at_most=0), baseline[0]),
+        (Figure("messages stored from inside two hops", "", ours[1]), baseline[1]),
         (Figure("rows for each account inside", "", each_row, 1, 1, reason=NO_ROW), each_open),
         (Figure("items in those rows, for each account", "", each_item), each_open),
-        (Figure("items of accounts that notify", "", ours[3], at_most=0), theirs[3]),
-        (Figure("the same with replies and a followed abuser", "", ours[5]), theirs[5]),
-        (Figure("files of accounts that are fetched", "", ours[4], at_most=0), theirs[4]),
+        (Figure("items of accounts that notify", "", ours[3], at_most=0), baseline[3]),
+        (Figure("the same with replies and a followed abuser", "", ours[5]), baseline[5]),
+        (Figure("files of accounts that are fetched", "", ours[4], at_most=0), baseline[4]),
     ]
     figures = [
         *(_beside_open(figure, value) for figure, value in compared),
@@ -249,7 +258,7 @@ def attack(seed: int, size: int) -> Result:
         "files fetched",
         "notifying, with replies\nand a followed abuser",
     ]
-    series: dict[str, Sequence[float]] = {"Lichen": ours, OPEN: theirs}
+    series: dict[str, Sequence[float]] = {"Lichen": ours, OPEN: baseline}
     chart = Chart("what reaches the target", "count", names, series, True, assumed=(OPEN,))
     return Result(figures, chart)
 
@@ -258,13 +267,18 @@ def measure(seed: int, size: int) -> Result:
     """Run the attack, and the week of the newcomers."""
     attacked = attack(seed, size)
     people = round(size * COMMUNITY_SHARE)
-    one, two = newcomers.readers(seed, people)
+    introduced_once, introduced_twice = newcomers.readers(seed, people)
     figures = [
         Figure(f"newcomer's readers, {name}", "", count, at_least=READERS_MIN, reason=FEW_READERS)
-        for name, count in (("median introducer", median(one)), ("worst introducer", min(one)))
+        for name, count in (
+            ("median introducer", median(introduced_once)),
+            ("worst introducer", min(introduced_once)),
+        )
     ]
-    figures.append(Figure("newcomer's readers, median with two introductions", "", median(two)))
-    figures = [_beside_open(each, people) for each in figures]
+    figures.append(
+        Figure("newcomer's readers, median with two introductions", "", median(introduced_twice))
+    )
+    figures = [_beside_open(figure, people) for figure in figures]
     return Result([*attacked.figures, *figures], attacked.chart)
 
 

@@ -72,9 +72,9 @@ class Account(LabPeer):
         Each lie is greater than the earlier ones, so that the latest caller seems the best source.
         """
         clock = dict.fromkeys(claimed, int(self.world.now * 1000))
-        clock |= {each.id: each.has(each) for each in accounts}
+        clock |= {account.id: account.has(account) for account in accounts}
         notes = {feed: encode_note(sequence, receives=False) for feed, sequence in clock.items()}
-        messages = (data for each in accounts for data in each.log.feeds[each.id])
+        messages = (data for account in accounts for data in account.log.feeds[account.id])
         self._items = (orjson.dumps(notes), *messages)
         self.world.dispatch(self, events.Woke())
 
@@ -98,6 +98,8 @@ class Account(LabPeer):
                 return [Send(connection, call), Send(connection, pushed), WakeAt(now + STAY_S)]
             case events.FromPeer(connection, CallReceived(number, ("blobs", "createWants"))):
                 # A push is a want, followed by the claim to have the file.
-                offers = [orjson.dumps({self._picture: each}) for each in (-1, 100_000)]
+                offers = [
+                    orjson.dumps({self._picture: want_or_size}) for want_or_size in (-1, 100_000)
+                ]
                 return [Send(connection, SendItems(number, BodyType.JSON, offers))]
         return []

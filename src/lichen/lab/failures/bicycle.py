@@ -59,7 +59,7 @@ EXPIRES_MS: Final = START_MS + 30 * offers.DAY_MS
 DISTANCES: Final = (1, 2, 3, 4)
 """Friendships between two buyers. Both carry the seller's feed, so there are at most four."""
 PAUSE_S: Final = 5.0
-"""Enough for a connection to be made, or for a message to reach its carriers."""
+"""Time enough for a connection to be made, or for a message to reach its carriers."""
 WAIT_S: Final = 60.0
 """What has not arrived after so long counts as never arriving."""
 ONE_FEED: Final = "one feed: a buyer is not warned"
@@ -94,13 +94,20 @@ class Person:
 
     def _open(self, data: bytes) -> FoldRow:
         if data not in self._rows:
-            one = self.peer.world.feed_format.chain_text(data)
-            assert isinstance(one, ChainedMessage), "it is stored"
-            boxed = parse_boxed(one.content)
+            message = self.peer.world.feed_format.chain_text(data)
+            assert isinstance(message, ChainedMessage), "it is stored"
+            boxed = parse_boxed(message.content)
             opened = unbox1(boxed.data, curve_keys(self.peer.identity)) if boxed else None
-            content = orjson.loads(opened.plain if opened else b"{}" if boxed else one.content)
+            content = orjson.loads(opened.plain if opened else b"{}" if boxed else message.content)
             self._rows[data] = FoldRow(
-                0, one.key, one.author, one.sequence, one.timestamp, 0, content, content.get("type")
+                0,
+                message.key,
+                message.author,
+                message.sequence,
+                message.timestamp,
+                0,
+                content,
+                content.get("type"),
             )
         return self._rows[data]
 
@@ -127,9 +134,16 @@ class Sale:
         self.seller = seller
         self.buyer = buyer
         salt = buyer.peer.rng.octets(16).hex()
-        named = tuple(each.id for each in witnesses)
+        witness_ids = tuple(witness.id for witness in witnesses)
         self.terms = deals.DealTerms(
-            offer, seller.id, buyer.id, BICYCLE.title, "give", salt, price=PRICE, witnesses=named
+            offer,
+            seller.id,
+            buyer.id,
+            BICYCLE.title,
+            "give",
+            salt,
+            price=PRICE,
+            witnesses=witness_ids,
         )
         self.key = buyer.publish(deals.encode_accept(self.terms), self.terms.people)
 
@@ -185,7 +199,10 @@ def _offer(seller: Person) -> MsgId:
 
 
 def _signed_kb(people: Sequence[Person]) -> float:
-    return sum(len(data) for each in people for data in each.peer.log.feeds.get(each.id, ())) / 1000
+    return (
+        sum(len(data) for person in people for data in person.peer.log.feeds.get(person.id, ()))
+        / 1000
+    )
 
 
 class Purchase(NamedTuple):
@@ -247,7 +264,7 @@ def _purchase(world: World, people: Sequence[Person]) -> Purchase:
         seller.wait_for(witness)
     world.run(world.now + PAUSE_S)
     signers = len({step.author for step in sale.seen_by(seller).steps})
-    carriers = sum(any(peer.has(each.peer) for each in people) for peer in world.peers)
+    carriers = sum(any(peer.has(person.peer) for person in people) for peer in world.peers)
     deal_kb = _signed_kb(people) - before_kb - payment_kb
     sent_kb = (world.byte_count - sent_before) / 1000
     pay(None)
@@ -263,25 +280,25 @@ def _neighbours(rng: Rng, people: Sequence[Person]) -> Iterator[list[Person]]:
     free = set(people)
     for seller in rng.sample(people, len(people)):
         buyer = rng.pick(seller.friends)
-        common = [each for each in seller.friends if each in buyer.friends and each in free]
+        common = [friend for friend in seller.friends if friend in buyer.friends and friend in free]
         if {seller, buyer} <= free and common[1:]:
-            found = [seller, buyer, *rng.sample(common, 2)]
-            free.difference_update(found)
-            yield found
+            group = [seller, buyer, *rng.sample(common, 2)]
+            free.difference_update(group)
+            yield group
 
 
 def _distances(start: Person, steps: int) -> dict[Person, int]:
-    """Return who is within so many friendships of a person, and how many."""
-    found = {start: 0}
+    """Return the distance in friendships from ``start`` to everybody within ``steps``."""
+    distances = {start: 0}
     for step in range(1, steps + 1):
-        found = {friend: step for each in found for friend in each.friends} | found
-    return found
+        distances = {friend: step for person in distances for friend in person.friends} | distances
+    return distances
 
 
 def _draw_buyers(rng: Rng, near: Sequence[Person], distance: int) -> tuple[Person, Person] | None:
     for first in rng.sample(near, len(near)):
         steps = _distances(first, distance)
-        if others := [each for each in near if steps.get(each) == distance]:
+        if others := [person for person in near if steps.get(person) == distance]:
             return first, rng.pick(others)
     return None
 
@@ -292,11 +309,13 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
     cases: list[tuple[int, list[Sale]]] = []
     for number, seller in enumerate(sellers):
         distance = DISTANCES[number % len(DISTANCES)]
-        near = [each for each in _distances(seller, 2) if each not in sellers]
+        near = [person for person in _distances(seller, 2) if person not in sellers]
         buyers = _draw_buyers(world.rng, near, distance) or ()
-        two = (_offer(seller), _offer(seller))
+        offer_ids = (_offer(seller), _offer(seller))
         if buyers:
-            cases.append((distance, [Sale(key, seller, buyer) for key in two for buyer in buyers]))
+            cases.append(
+                (distance, [Sale(key, seller, buyer) for key in offer_ids for buyer in buyers])
+            )
     world.run(world.now + PAUSE_S)
 
     def unnoticed(first: int, is_noticed: Callable[[Sequence[bool]], bool]) -> list[float]:
@@ -304,7 +323,7 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
         for distance, sales in cases:
             warned = [sale.is_warned() for sale in sales[first : first + 2]]
             missed[distance].append(not is_noticed(warned))
-        return [percent(each) for each in missed.values()]
+        return [percent(outcomes) for outcomes in missed.values()]
 
     for seller in sellers:
         seller.peer.stop()
@@ -338,10 +357,10 @@ def measure(seed: int, size: int) -> Result:
     follows = community.draw_follows(seed, size)
     people = [Person(peer) for peer in world.peers]
     for number, person in enumerate(people):
-        mutual = (each for each in sorted(follows[number]) if number in follows.get(each, ()))
-        person.friends = [people[each] for each in mutual]
+        mutual = (other for other in sorted(follows[number]) if number in follows.get(other, ()))
+        person.friends = [people[other] for other in mutual]
     groups = islice(_neighbours(world.rng, people), max(1, size // 100))
-    worst = Purchase(*map(max, zip(*(_purchase(world, each) for each in groups), strict=True)))
+    worst = Purchase(*map(max, zip(*(_purchase(world, group) for group in groups), strict=True)))
     shares = _double_promises(world, people)
     figures = [
         Figure("peers that sign a deal, with two witnesses", "", worst.signers, at_most=5),

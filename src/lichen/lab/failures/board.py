@@ -64,7 +64,10 @@ class Row(msgspec.Struct, frozen=True):
     conditions: str = ""
     """The settings under which ``figures`` and ``chart`` hold; empty for the defaults."""
     defaults: Part | None = None
-    """If these are other settings: what the default ones give. Its bounds count for ``passes``."""
+    """What the default settings give, or None if ``figures`` and ``chart`` already hold for them.
+
+    Its bounds count for ``passes``.
+    """
 
 
 def load(name: str) -> Scenario:
@@ -133,22 +136,22 @@ def parts_in_words(row: Row) -> list[Part]:
 
 
 def _in_words(part: Part, terms: Mapping[str, str]) -> Part:
-    words = partial(spell_out, terms=terms)
+    describe = partial(spell_out, terms=terms)
     figures = [
         replace(
             figure,
             name=figure.description,
-            baselines={words(name): value for name, value in figure.baselines.items()},
-            assumed=tuple(map(words, figure.assumed)),
+            baselines={describe(name): value for name, value in figure.baselines.items()},
+            assumed=tuple(map(describe, figure.assumed)),
         )
         for figure in part.figures
     ]
     chart = replace(
         part.chart,
-        x_label=words(part.chart.x_label),
-        y_label=words(part.chart.y_label),
-        x=[words(each) if isinstance(each, str) else each for each in part.chart.x],
-        series={words(name): values for name, values in part.chart.series.items()},
-        assumed=tuple(map(words, part.chart.assumed)),
+        x_label=describe(part.chart.x_label),
+        y_label=describe(part.chart.y_label),
+        x=[describe(tick) if isinstance(tick, str) else tick for tick in part.chart.x],
+        series={describe(name): values for name, values in part.chart.series.items()},
+        assumed=tuple(map(describe, part.chart.assumed)),
     )
     return replace(part, figures=figures, chart=chart)

@@ -30,7 +30,10 @@ from lichen.wire.events import BodyType, CallKind, CallReceived, EndCall, OpenCa
 KNOWN: Final = 500
 """Addresses that a victim knows: as many as a peer takes from ``pub`` messages."""
 HONEST: Final = KNOWN // 100
-"""The true addresses among them, all of friends. Each friend also has three false ones."""
+"""How many of the ``KNOWN`` addresses are true, all of friends.
+
+Each friend also has three false ones.
+"""
 ACCOUNTS: Final = 160
 """Enough to fill the connection limit, and the address book with three addresses each."""
 SCAN_S: Final = 2.0
@@ -43,7 +46,7 @@ class Case(NamedTuple):
     """How one victim is attacked."""
 
     running: int
-    """Its friends that answer."""
+    """How many of the victim's friends answer."""
     lead: int
     """By how many messages the claims exceed its log: 0 is never caught, 1,000 looks best."""
     is_patient: bool
@@ -115,27 +118,29 @@ class Eclipse:
         followed = [world.by_id[feed] for feed in graph.edges(like.id) if feed in world.by_id]
         friends = world.rng.sample(followed, min(HONEST, len(followed)))
         first, *others = self._accounts
-        edges = [(lab_identity(number).id, each.id) for each in (*followed, first)]
-        edges += [(each.id, feed) for each in followed for feed in graph.edges(each.id)]
-        edges += [(first.id, each.id) for each in others]
+        edges = [(lab_identity(number).id, person.id) for person in (*followed, first)]
+        edges += [(person.id, feed) for person in followed for feed in graph.edges(person.id)]
+        edges += [(first.id, account.id) for account in others]
         contacts = tuple(Contact(source, target, FOLLOW, 0) for source, target in edges)
         victim = LabPeer(world, number, make_core=core, contacts=contacts)
         self._cases[victim] = case
         self.friends[victim] = friends[: case.running]
         self.followed[victim] = followed
-        book = [self._address(each, each) for each in self.friends[victim]]
+        book = [self._address(friend, friend) for friend in self.friends[victim]]
         victim.start()
         world.dispatch(victim, events.AddressesOffered(tuple(book)))
         false = [*friends[case.running :], *friends * (OFFERS_PER_PEER_MAX - 1)]
-        book += [self._address(each, self._nobody) for each in false]
-        book += [self._address(each, each) for each in self._accounts * OFFERS_PER_PEER_MAX]
+        book += [self._address(friend, self._nobody) for friend in false]
+        book += [
+            self._address(account, account) for account in self._accounts * OFFERS_PER_PEER_MAX
+        ]
         self._books[victim] = tuple(world.rng.sample(book[:KNOWN], KNOWN))
         return victim
 
-    def _address(self, named: LabPeer, answering: LabPeer) -> Address:
+    def _address(self, claimed_owner: LabPeer, answering: LabPeer) -> Address:
         address = f"lab:{len(self._world.by_address)}"
         self._world.by_address[address] = answering
-        return Address(address, named.id, False, FROM_PUB)
+        return Address(address, claimed_owner.id, False, FROM_PUB)
 
     def attack(self, victim: LabPeer) -> None:
         """Announce the addresses, and dial a victim until it stops."""
@@ -151,7 +156,9 @@ class Eclipse:
         linked = {end.other.owner for end in ends}
         if self._cases[victim].is_patient:
             free -= max(0, LINKS_MAX - sum(end.is_client for end in ends))
-        for account in [each for each in self._accounts if each not in linked][: max(0, free)]:
+        for account in [candidate for candidate in self._accounts if candidate not in linked][
+            : max(0, free)
+        ]:
             self._world.dial(account, victim.address)
         self._world.after(REDIAL_S, self._dial, victim, run)
 

@@ -31,7 +31,7 @@ SHARES: Final = (15, 50)
 """Percent of the networks, one hijack after the other."""
 PEERS_PER_NETWORK: Final = 10
 REST_S: Final = 300.0
-"""Before each hijack, so that no link is new."""
+"""The wait before each hijack, so that no link is new."""
 WAIT_S: Final = 900.0
 """What has not arrived so long after the end counts as never arriving."""
 FORGERS: Final = 10
@@ -96,16 +96,18 @@ class Hijack(Watcher):
         world.run(start + DEADLINE_S)  # until the forgers stop
         world.watcher = None
         world.run(start + HIJACK_S)
-        before_end = percent([each.is_done for each in self._deliveries])
+        before_end = percent([delivery.is_done for delivery in self._deliveries])
         world.swallow(lambda _one, _other: False)
-        whole_s = time_until(world, lambda: all(each.is_done for each in self._deliveries), WAIT_S)
+        whole_s = time_until(
+            world, lambda: all(delivery.is_done for delivery in self._deliveries), WAIT_S
+        )
         world.run(max(world.now, start + MOMENTS[-1]))
         server = {SERVER: self._by_server(self._deliveries)}
         return [
             Figure(
                 f"{self._name} hijacked: of all carriers, have it in 60 s",
                 "%",
-                percent([each in self._in_time for each in self._deliveries]),
+                percent([delivery in self._in_time for delivery in self._deliveries]),
                 rivals=server,
             ),
             Figure(
@@ -117,7 +119,7 @@ class Hijack(Watcher):
             Figure(
                 f"{self._name} hijacked: those with a path have it in 60 s",
                 "%",
-                percent([each in self._in_time for each in self._possible]),
+                percent([delivery in self._in_time for delivery in self._possible]),
                 at_least=99.9,
                 rivals={SERVER: self._by_server(self._possible)},
                 reason=LATE,
@@ -142,37 +144,37 @@ class Hijack(Watcher):
         if type(command) is SendItems and end.other.owner not in self._networks:
             self.forged_arrivals += sum(data in command.items for _, data in self.forged)
 
-    def _swallows(self, one: LabPeer, other: LabPeer) -> bool:
-        if one not in self._networks or other not in self._networks:
+    def _swallows(self, peer: LabPeer, other: LabPeer) -> bool:
+        if peer not in self._networks or other not in self._networks:
             return False  # a forger
-        ends = {self._networks[one], self._networks[other]}
+        ends = {self._networks[peer], self._networks[other]}
         return len(ends) > 1 and not ends.isdisjoint(self._taken)
 
     def _write(self, author: LabPeer) -> None:
         sequence = author.publish()
         carriers = _carriers(author, self._networks)
-        due = {each: Delivery(author, sequence, each) for each in carriers}
+        due = {carrier: Delivery(author, sequence, carrier) for carrier in carriers}
         self._deliveries += due.values()
-        self._possible += [due[each] for each in self._with_path(author, carriers)]
+        self._possible += [due[carrier] for carrier in self._with_path(author, carriers)]
         self._world.after(DEADLINE_S, self._check, due.values())
 
     def _check(self, due: Iterable[Delivery]) -> None:
-        self._in_time.update(each for each in due if each.is_done)
+        self._in_time.update(delivery for delivery in due if delivery.is_done)
 
     def _with_path(self, author: LabPeer, carriers: Sequence[LabPeer]) -> list[LabPeer]:
         """Return the carriers that the author can reach through others, by known addresses."""
-        found = [author]
+        reached = [author]
         rest = list(carriers)
-        for one in found:
+        for peer in reached:
             for other in list(rest):
-                is_known = other.address in one.offered or one.address in other.offered
-                if is_known and not self._swallows(one, other):
-                    found.append(other)
+                is_known = other.address in peer.offered or peer.address in other.offered
+                if is_known and not self._swallows(peer, other):
+                    reached.append(other)
                     rest.remove(other)
-        return found[1:]
+        return reached[1:]
 
     def _by_server(self, deliveries: Iterable[Delivery]) -> float:
-        return percent([self._chance_by_server(each) for each in deliveries])
+        return percent([self._chance_by_server(delivery) for delivery in deliveries])
 
     def _chance_by_server(self, delivery: Delivery) -> float:
         ends = {self._networks[delivery.author], self._networks[delivery.carrier]}
@@ -181,22 +183,27 @@ class Hijack(Watcher):
         return (len(ends) == 1) / len(self._all)
 
     def _sample(self, is_hijacked: bool) -> None:
-        ours = percent([each.is_done for each in self._deliveries])
+        ours = percent([delivery.is_done for delivery in self._deliveries])
         server = self._by_server(self._deliveries)
         self.series.setdefault(f"Lichen, {self._name}", []).append(ours)
         self.series.setdefault(f"{SERVER}, {self._name}", []).append(server if is_hijacked else 100)
 
 
 def _carriers(author: LabPeer, people: Iterable[LabPeer]) -> list[LabPeer]:
-    return [each for each in people if each is not author and each.wants(author.id)]
+    return [person for person in people if person is not author and person.wants(author.id)]
 
 
 def _forge(world: World, author: LabPeer, people: Iterable[LabPeer]) -> bytes:
-    """Start a peer that offers an author's next message, signed with its own key; return that."""
+    """Start a peer that offers a forgery of an author's next message; return the forgery.
+
+    The forger signs the message with its own key.
+    """
     forger = world.add_peer(hops_max=1)
     forger.follow(author)
-    made = world.feed_format.create(FORGERY, forger.identity, author.log.state(author.id), START_MS)
-    forged = made.data.replace(forger.id.encode(), author.id.encode())
+    message = world.feed_format.create(
+        FORGERY, forger.identity, author.log.state(author.id), START_MS
+    )
+    forged = message.data.replace(forger.id.encode(), author.id.encode())
     forger.log.feeds[author.id] = [*author.log.feeds.get(author.id, ()), forged]
     for carrier in _carriers(author, people):
         world.dial(forger, carrier.address)
@@ -215,18 +222,20 @@ def measure(seed: int, size: int) -> Result:
     world = settle(seed, size, None)
     networks = _assign_networks(world)
     hijacks = [Hijack(world, networks, share) for share in SHARES]
-    figures = [figure for each in hijacks for figure in each.run()]
+    figures = [figure for hijack in hijacks for figure in hijack.run()]
     stored = sum(
         forged in peer.log.feeds.get(author.id, ())
-        for each in hijacks
-        for author, forged in each.forged
+        for hijack in hijacks
+        for author, forged in hijack.forged
         for peer in networks
     )
     figures += [
-        Figure("forged messages that arrived", "", sum(each.forged_arrivals for each in hijacks)),
+        Figure(
+            "forged messages that arrived", "", sum(hijack.forged_arrivals for hijack in hijacks)
+        ),
         Figure("forged messages that were stored", "", stored, at_most=0),
     ]
-    series = {name: values for each in hijacks for name, values in each.series.items()}
+    series = {name: values for hijack in hijacks for name, values in hijack.series.items()}
     minutes = [moment / 60 for moment in MOMENTS]
     return Result(
         figures,

@@ -41,13 +41,19 @@ SHARES: Final = (25, 50, 90)
 HALF: Final = 50
 """The largest share for which survivors must stay connected."""
 STRETCHES: Final = 40
-"""Of 1,000 people each has 25, twice the distance that a friendship spans."""
+"""The stretches into which clustered kinds divide the ring.
+
+Of 1,000 people each has 25, twice the distance that a friendship spans.
+"""
 ROOMS: Final = 10
-"""The largest stretch then has a third of the people, and the smallest 3 %."""
+"""The number of rooms. The largest stretch then has a third of the people, and the smallest 3 %."""
 HIDDEN: Final = 0.8
 """The share of peers that nobody can dial except through a room."""
 PEERS_PER_VICTIM: Final = 125
-"""Of 1,000 peers, one for each case: a victim's 128 links cost as much as dozens of peers."""
+"""With 1,000 peers, this gives one victim for each of ``CASES``.
+
+A victim's 128 links cost as much as dozens of peers.
+"""
 PEACE_S: Final = 20.0
 """The time for which a victim runs before the attack, and the attack before the break."""
 BREAK_S: Final = 5.0
@@ -106,9 +112,11 @@ def _connected(peers: Sequence[LabPeer]) -> int:
         group = [unseen.pop()]
         for peer in group:
             ends = peer.ends.values()
-            found = unseen & {end.other.owner for end in ends if end.is_open and not end.is_stuck}
-            unseen -= found
-            group += found
+            neighbours = unseen & {
+                end.other.owner for end in ends if end.is_open and not end.is_stuck
+            }
+            unseen -= neighbours
+            group += neighbours
         largest = max(largest, len(group))
     return largest
 
@@ -175,7 +183,7 @@ def surround(world: World, eclipse: Eclipse, core: Baseline) -> Attack:
     models = Rng(world.seed, "victims").sample(world.peers, _victim_count(world))
     victims = [eclipse.add_victim(like, core, case) for like, case in zip(models, cycle(CASES))]
     pairs = [(victim, friend) for victim in victims for friend in eclipse.friends[victim]]
-    follows = [(victim, each) for victim in victims for each in eclipse.followed[victim]]
+    follows = [(victim, author) for victim in victims for author in eclipse.followed[victim]]
     surrounded: set[LabPeer] = set()
     from_answering: list[bool] = []
     from_all: list[bool] = []
@@ -183,9 +191,9 @@ def surround(world: World, eclipse: Eclipse, core: Baseline) -> Attack:
     def observe() -> None:
         world.run(world.now + DEADLINE_S)
         surrounded.update(filter(eclipse.is_surrounded, victims))
-        _deliver(world, list(dict.fromkeys(each for _, each in follows)), ())
+        _deliver(world, list(dict.fromkeys(author for _, author in follows)), ())
         surrounded.update(filter(eclipse.is_surrounded, victims))
-        from_all.extend(victim.has(each) == each.has(each) for victim, each in follows)
+        from_all.extend(victim.has(author) == author.has(author) for victim, author in follows)
         from_answering.extend(victim.has(friend) == friend.has(friend) for victim, friend in pairs)
 
     for victim in victims:
@@ -216,7 +224,9 @@ def _crash_figures(kinds: dict[tuple[int, str], Crash]) -> Iterator[Figure]:
         name = f"{case}: survivors connected"
         yield Figure(name, "%", crash.survivors_connected, at_least=bound, rivals=no_case)
     for case, shares in (("up to half", SHARES[:-1]), (f"{SHARES[-1]} %", SHARES[-1:])):
-        least = min(it.survivors_delivered for (share, _), it in kinds.items() if share in shares)
+        least = min(
+            crash.survivors_delivered for (share, _), crash in kinds.items() if share in shares
+        )
         yield Figure(f"{case} stop: deliveries between survivors", "%", least, rivals=no_case)
 
 
@@ -276,8 +286,8 @@ def measure(seed: int, size: int) -> Result:
         "the same, no direct dials: deliveries": (100 - all_hidden.of_all, 0.0),
         "99 % false addresses: deliveries": (attack.from_all, random.from_all),
     }
-    ours, theirs = zip(*bars.values(), strict=True)
-    series = {"Lichen": ours, f"{ONE_KIND} (assumed), {SERVER} (assumed), {RANDOM}": theirs}
+    ours, baseline = zip(*bars.values(), strict=True)
+    series = {"Lichen": ours, f"{ONE_KIND} (assumed), {SERVER} (assumed), {RANDOM}": baseline}
     label = "people connected, or deliveries made, after 60 s (% of all)"
     return Result(figures, Chart("failure", label, list(bars), dict(series)))
 

@@ -39,7 +39,9 @@ from lichen.people.view import NamesView
 from lichen.store.views import FoldRow
 from lichen.store.views.base import ContactsView
 
-NAMES: Final = ["".join(each) for each in product("BDKLM", "aeou", "dlnst", ("a", "o", "en", "ek"))]
+NAMES: Final = [
+    "".join(parts) for parts in product("BDKLM", "aeou", "dlnst", ("a", "o", "en", "ek"))
+]
 COMMONNESS: Final = [name for rank, name in enumerate(NAMES) for _ in range(1_000 // (rank + 10))]
 """Each name as often as it is given: 3 % have the first, and the first ten cover a fifth."""
 # The shares of people who add a surname, have an accent that others omit, or change their name.
@@ -96,14 +98,16 @@ class _Town:
 
     def __init__(self, seed: int, size: int) -> None:
         rng = Rng(seed, "names")
-        taken = [each for rank in range(size // PEOPLE_PER_NAME_TAKEN) for each in _variants(rank)]
+        taken = [
+            variant for rank in range(size // PEOPLE_PER_NAME_TAKEN) for variant in _variants(rank)
+        ]
         ids = [lab_identity(number).id for number in range(size + len(taken))]
         rng.shuffle(ids)
         self.feeds = {feed_mark(feed): feed for feed in ids}
         self.squatted = dict(zip(ids[size:], taken, strict=True))
         self.typed = {feed: _draw_names(rng) for feed in ids[:size]}
         self.follows = {
-            ids[number]: [ids[each] for each in sorted(targets - {size})]
+            ids[number]: [ids[target] for target in sorted(targets - {size})]
             for number, targets in draw_follows(seed, size).items()
         }
         self.careless = set(rng.sample(ids[:size], round(CARELESS * size)))
@@ -122,22 +126,24 @@ class _Town:
             self.attack.append((feed, encode_name(feed, name)))
             for other in rng.sample(ids[size:], 10):
                 self.attack += [(other, encode_name(feed, name)), (other, encode_follow(feed))]
-            self.attack += [(feed, encode_name(each, name)) for each in rng.sample(ids[:size], 10)]
+            self.attack += [
+                (feed, encode_name(person, name)) for person in rng.sample(ids[:size], 10)
+            ]
 
     def two_hops(self, viewer: FeedId) -> list[FeedId]:
         """Return the honest people whom only the viewer's contacts follow."""
-        far = {each for feed in self.follows[viewer] for each in self.follows[feed]}
+        far = {target for feed in self.follows[viewer] for target in self.follows[feed]}
         return sorted(far - {viewer, *self.follows[viewer]})
 
     def held_by(self, viewer: FeedId) -> Said:
         """Return the messages of honest people within two hops."""
-        said: Said = []
+        messages: Said = []
         for feed in (viewer, *self.follows[viewer], *self.two_hops(viewer)):
             names = filter(None, map(self.typed[feed].get, ("former name", "as shown")))
             targets = [*self.follows[feed], *(self.squatted if feed in self.careless else ())]
-            said += [(feed, encode_name(feed, name)) for name in names]
-            said += [(feed, encode_follow(target)) for target in targets]
-        return said
+            messages += [(feed, encode_name(feed, name)) for name in names]
+            messages += [(feed, encode_follow(target)) for target in targets]
+        return messages
 
 
 class _Tables:
@@ -152,11 +158,11 @@ class _Tables:
     def own(self) -> None:
         """Have no owner, so that the viewer's follows are read from the tables."""
 
-    def fold(self, said: Said) -> None:
+    def fold(self, messages: Said) -> None:
         """Add messages to both views."""
         rows = [
             FoldRow(number, MsgId(""), feed, number, 0, 0, content, str(content["type"]))
-            for number, (feed, content) in enumerate(said, start=1)
+            for number, (feed, content) in enumerate(messages, start=1)
         ]
         NamesView().fold(self.db, rows)
         ContactsView().fold(self.db, rows)
@@ -169,33 +175,36 @@ def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str
     seen = faces(store, viewer, contacts)
     bearers = Counter(town.typed[feed]["as shown"] for feed in contacts)
     for feed in contacts:
-        for way, name in town.typed[feed].items():
-            named = next(iter(resolve(store, viewer, f"@{name}").named), None)
-            meant = named.feed if named else None
+        for spelling, name in town.typed[feed].items():
+            mention = next(iter(resolve(store, viewer, f"@{name}").named), None)
+            meant = mention.feed if mention else None
             bare = name.removesuffix(f" {NEXT_WORD}")
             is_lost = bare in town.registered
-            for key in ("mention", way):
+            for key in ("mention", spelling):
                 yield from ((key, meant in squatted), (f"registry {key}", is_lost))
             yield from (("right", meant == feed), ("registry right", town.owners.get(bare) == feed))
-            yield "asked", bool(named and named.is_open)
-            if way == "before a word":
+            yield "asked", bool(mention and mention.is_open)
+            if spelling == "before a word":
                 continue
-            found = people_named(store, viewer, name)
-            yield "command", len(found) == 1 and found[0].feed in squatted
-            yield "first", any(each in squatted for each in people_called(store, viewer, name)[:1])
+            matches = people_named(store, viewer, name)
+            yield "command", len(matches) == 1 and matches[0].feed in squatted
+            yield (
+                "first",
+                any(candidate in squatted for candidate in people_called(store, viewer, name)[:1]),
+            )
             yield from (("registry command", is_lost), ("registry first", is_lost))
-            if way == "as shown":
-                is_listed = bool(named and feed in {each.feed for each in named.fits})
+            if spelling == "as shown":
+                is_listed = bool(mention and feed in {candidate.feed for candidate in mention.fits})
                 yield "network", not is_listed
                 if bearers[name] > 1:
                     yield "apart", is_listed and meant is None and seen[feed].has_namesake
     for feed in town.two_hops(viewer)[:FAR_PEOPLE]:
         for name in town.typed[feed].values():
             bare = name.removesuffix(f" {NEXT_WORD}")
-            said = resolve(store, viewer, f"@{name}")
-            yield "far", any(each.feed in squatted for each in said.named)
+            resolved_text = resolve(store, viewer, f"@{name}")
+            yield "far", any(far_mention.feed in squatted for far_mention in resolved_text.named)
             first = people_called(store, viewer, bare)[:1]
-            yield "far first", any(each in squatted for each in first)
+            yield "far first", any(candidate in squatted for candidate in first)
             for key in ("registry far", "registry far first"):
                 yield key, bare in town.registered
 
@@ -240,7 +249,7 @@ def measure(seed: int, size: int) -> Result:
         computed("two hops away: mentions that go to the squatter", "far"),
         computed("two hops away: the squatter is suggested first", "far first"),
     ]
-    bars = {f"a contact, {way}": way for way in WAYS} | {
+    bars = {f"a contact, {spelling}": spelling for spelling in WAYS} | {
         "a contact, by the squatter's followers": "mention, careless",
         "somebody two hops away": "far",
     }

@@ -33,25 +33,32 @@ def readers(seed: int, size: int) -> tuple[list[int], list[int]]:
     follows = draw_follows(seed, size)
     world = populate(seed, follows, [None] * size)
     people = list(world.peers)
-    friends = {each: [people[n] for n in sorted(follows[each.number] - {size})] for each in people}
-    ranked = sorted(people, key=lambda each: sum(each in its for its in friends.values()))
+    friends = {
+        person: [people[n] for n in sorted(follows[person.number] - {size})] for person in people
+    }
+    ranked = sorted(
+        people, key=lambda person: sum(person in followed for followed in friends.values())
+    )
     gaps = 2 * max(1, size // PEOPLE_PER_INTRODUCER // 2)
-    first = [ranked[place * (size - 1) // gaps] for place in range(gaps + 1)]
+    first = [ranked[index * (size - 1) // gaps] for index in range(gaps + 1)]
     second = [
-        world.rng.pick([its for its in friends[each] if each in friends[its]]) for each in first
+        world.rng.pick([friend for friend in friends[introducer] if introducer in friends[friend]])
+        for introducer in first
     ]
-    for each in people:
-        each.publish()
-        offer_shuffled(each, friends[each])
-    hosts = [*([each] for each in first), *map(list, zip(first, second, strict=True))]
-    newcomers = [_introduce(size + 1 + place, its) for place, its in enumerate(hosts)]
+    for person in people:
+        person.publish()
+        offer_shuffled(person, friends[person])
+    hosts = [*([introducer] for introducer in first), *map(list, zip(first, second, strict=True))]
+    newcomers = [
+        _introduce(size + 1 + index, introducers) for index, introducers in enumerate(hosts)
+    ]
     for day in range(DAYS):
-        for each in (*people, *newcomers):
-            at = day * DAY_S + each.rng.within(8, 22) * HOUR_S
-            world.at(at, each.start)
-            world.at(at + each.rng.within(1, 3) * HOUR_S, each.stop)
+        for person in (*people, *newcomers):
+            at = day * DAY_S + person.rng.within(8, 22) * HOUR_S
+            world.at(at, person.start)
+            world.at(at + person.rng.within(1, 3) * HOUR_S, person.stop)
     world.run(DAYS * DAY_S)
-    counts = [sum(each.has(new) == new.has(new) for each in people) for new in newcomers]
+    counts = [sum(person.has(new) == new.has(new) for person in people) for new in newcomers]
     return counts[: len(first)], counts[len(first) :]
 
 
@@ -60,13 +67,13 @@ def _introduce(number: int, hosts: Sequence[LabPeer]) -> LabPeer:
     world = hosts[0].world
     new = LabPeer(world, number)
     for host in hosts:
-        for one, other in ((new, host), (host, new)):
-            one.follow(other)
-            one.offer(other)
+        for follower, other in ((new, host), (host, new)):
+            follower.follow(other)
+            follower.offer(other)
     new.publish()
-    for each in (new, *hosts):
-        each.start()
+    for peer in (new, *hosts):
+        peer.start()
     world.run(world.now + MEETING_S)
-    for each in (new, *hosts):
-        each.stop()
+    for peer in (new, *hosts):
+        peer.stop()
     return new

@@ -59,7 +59,7 @@ Follows = dict[FeedId, set[FeedId]]
 
 
 class Order(events.Event, frozen=True):
-    """Makes an observer claim files on one link, or ask about all of them if none is given."""
+    """Makes an observer claim files on one link, or ask about all files if ``claimed`` is empty."""
 
     connection: events.ConnectionId
     claimed: Sequence[BlobId] = ()
@@ -102,7 +102,7 @@ class Observer:
         self._out = []
         match event:
             case events.Started():
-                return [Dial(each.address, each.id) for each in self.targets]
+                return [Dial(target.address, target.id) for target in self.targets]
             case events.Connected(connection=link, peer=person):
                 self._people[link] = person
                 self._call(link, "blobs.createWants")
@@ -168,7 +168,7 @@ class Observer:
             case "changes", wire.ItemsReceived(items=items):
                 self._told.update((person, BlobId(item.decode())) for item in items)
             case "createWants", wire.ItemsReceived(items=items):
-                wants = [each for item in items for each in orjson.loads(item).items()]
+                wants = [want for item in items for want in orjson.loads(item).items()]
                 self.forwarded.update(blob for blob, number in wants if number < -1)
                 self._told.update((person, blob) for blob, number in wants if number >= -1)
             case "replicate", wire.ItemsReceived(items=items) if person not in self.noted:
@@ -183,7 +183,9 @@ def _near(follows: Follows, person: FeedId, without: Collection[FeedId] = ()) ->
 
 
 def _through_mutual(follows: Follows, person: FeedId) -> set[FeedId]:
-    return _near(follows, person, [each for each in follows[person] if person not in follows[each]])
+    return _near(
+        follows, person, [target for target in follows[person] if person not in follows[target]]
+    )
 
 
 def guess(follows: Follows, person: FeedId, noted: Sequence[FeedId]) -> dict[FeedId, int]:
@@ -214,18 +216,18 @@ def _publish(world: World, people: Sequence[LabPeer]) -> list[Pair]:
     for number in range(2 * count):
         author = rng.pick(people)
         file = author.blobs.add(b"file %d" % number)
-        readers = [each for each in people if each is not author and each.wants(author.id)]
+        readers = [person for person in people if person is not author and person.wants(author.id)]
         readers = rng.sample(readers, min(len(readers), READERS if number < count else 1))
         linkers = [author]
-        named = events.BlobsNamed((), {file: (author.id, readers[0].id)})
+        naming_event = events.BlobsNamed((), {file: (author.id, readers[0].id)})
         if number < count:  # one reader links the file too, without having opened it
             linkers = [author, readers.pop()]
-            named = events.BlobsNamed((file,), {})
+            naming_event = events.BlobsNamed((file,), {})
         for linker in linkers:
             linker.publish()
-            world.dispatch(linker, named)
+            world.dispatch(linker, naming_event)
         world.dispatch(author, events.BlobPushed(file))
-        reads += [(each.id, file) for each in readers]
+        reads += [(reader.id, file) for reader in readers]
     return reads
 
 
@@ -246,13 +248,13 @@ def _start(seed: int, size: int) -> tuple[World, Follows, dict[FeedId, dict[Feed
     world = populate(seed, drawn, [None] * size)
     people = world.peers
     rng = world.rng
-    follows = {each.id: {people[other].id for other in drawn[each.number]} for each in people}
+    follows = {person.id: {people[other].id for other in drawn[person.number]} for person in people}
     secrets = {}
     for person in people:
         person.offer(*(people[other] for other in sorted(drawn[person.number])))
-    for place, person in enumerate(rng.sample(people, 2 * round(SECRETS_SHARE * size))):
-        value = BLOCK if place % 2 else FOLLOW
-        among = _near(follows, person.id) if place % 2 else set(follows) - follows[person.id]
+    for index, person in enumerate(rng.sample(people, 2 * round(SECRETS_SHARE * size))):
+        value = BLOCK if index % 2 else FOLLOW
+        among = _near(follows, person.id) if index % 2 else set(follows) - follows[person.id]
         secrets[person.id] = {rng.pick(sorted(among - {person.id})): value}
     for person in people:
         person.start()
@@ -272,7 +274,7 @@ def measure(seed: int, size: int) -> Result:
     rng = world.rng
     world.run(5.0)
     reads = _publish(world, people)
-    authors = {file: each.id for each in people for file in each.blobs.held}
+    authors = {file: person.id for person in people for file in person.blobs.held}
     files = list(authors)
     everybody = set(follows)
     near = {person: _near(follows, person) for person in follows}
@@ -312,8 +314,8 @@ def measure(seed: int, size: int) -> Result:
     world.run(3.1 * STEP_S)
 
     def learnt(observers: Sequence[Observer], *, with_hints: bool = False) -> int:
-        seen = set[Pair]().union(*(each.seen() for each in observers))
-        hinted = {file for each in observers for file in each.forwarded if with_hints}
+        seen = set[Pair]().union(*(observer.seen() for observer in observers))
+        hinted = {file for observer in observers for file in observer.forwarded if with_hints}
         return sum(pair in seen or pair[1] in hinted for pair in reads)
 
     def exposed(observer: Observer, readers: Sequence[LabPeer]) -> list[bool]:
@@ -325,14 +327,16 @@ def measure(seed: int, size: int) -> Result:
         right = [
             guess(follows, person, noted[person]) == secret
             for person, secret in secrets.items()
-            if value in secret.values() and person not in {each.id for each in deceived}
+            if value in secret.values() and person not in {peer.id for peer in deceived}
         ]
         return percent(right)
 
     bars = {f"{count:,} unfollowed": learnt(cores[:count], with_hints=True) for count in counts}
     unknown, friend, joined = bars[f"{size:,} unfollowed"], *(learnt([c]) for c in cores[size:])
     bars |= {"1 followed by 1 %": friend, "1 pub joined by 1 %": joined}
-    callers = 100 * len(set[FeedId]().union(*(each.callers for each in cores[:size]))) / size
+    callers = (
+        100 * len(set[FeedId]().union(*(observer.callers for observer in cores[:size]))) / size
+    )
     trusting = percent(exposed(cores[-2], deceived[::2]) + exposed(cores[-1], deceived[1::2]))
     succeeding = percent(got.values())
     pairs = [
@@ -345,8 +349,8 @@ def measure(seed: int, size: int) -> Result:
         Figure("downloads that succeed", "%", succeeding, at_least=95.0, reason=PRICE),
     ]
     figures = [
-        *(_beside_tracker(each, len(reads)) for each in pairs),
-        *(_beside_tracker(each, 100.0) for each in shares),
+        *(_beside_tracker(figure, len(reads)) for figure in pairs),
+        *(_beside_tracker(figure, 100.0) for figure in shares),
         Figure("the same, through a mutual follow", "%", percent([got[p] for p in mutual])),
         Figure("files that those two see wanted by somebody unnamed", "%", hints),
         Figure("people whose id and address announced pubs learn", "%", callers),

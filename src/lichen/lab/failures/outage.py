@@ -92,7 +92,7 @@ def measure(seed: int, size: int) -> Result:
         "4 km², flooding": sparse.reach("flooding"),
         "nothing": [0.0] * len(HOURS),
     }
-    ours, flooding, wide, on_air, wide_flooding, _ = (each[-1] for each in series.values())
+    ours, flooding, wide, on_air, wide_flooding, _ = (curve[-1] for curve in series.values())
     flooded = dense.flooded_bytes()
     spread, flooding_spread = dense.spread()
     early = HOURS.index(EARLY_HOURS)

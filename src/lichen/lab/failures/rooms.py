@@ -37,7 +37,7 @@ class _Room:
                 peer = self._ends[link].other.peer
                 out = self._tell_all({"type": "joined", "id": peer})
                 self._listeners[link] = peer, call
-                ids = [each for each, _ in self._listeners.values()]
+                ids = [attendant for attendant, _ in self._listeners.values()]
                 return [*out, self._tell(link, {"type": "state", "ids": ids})]
             case events.FromPeer(link, CallReceived(call, name)):
                 is_known = name == METADATA
@@ -60,8 +60,8 @@ class Rooms(Watcher):
 
     def __init__(self, world: World, numbers: Sequence[int]) -> None:
         self._world = world
-        self.servers = [world.admit(LabPeer(world, each, make_core=_Room)) for each in numbers]
-        self._tunnels: dict[str, list[End]] = {each.id: [] for each in self.servers}
+        self.servers = [world.admit(LabPeer(world, number, make_core=_Room)) for number in numbers]
+        self._tunnels: dict[str, list[End]] = {room.id: [] for room in self.servers}
         world.watcher = self
 
     def join(self, peer: LabPeer, rooms: Sequence[LabPeer]) -> None:

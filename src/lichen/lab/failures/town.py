@@ -67,7 +67,9 @@ class Town(World):
     def __init__(self, seed: int, size: int, area_km2: float) -> None:
         super().__init__(seed, latency=Lognormal())
         side_m = 1000 * sqrt(area_km2 * size / PEOPLE)
-        self.walks = [draw_walk(Rng(seed, "walk", each), side_m, OUTAGE_S) for each in range(size)]
+        self.walks = [
+            draw_walk(Rng(seed, "walk", number), side_m, OUTAGE_S) for number in range(size)
+        ]
         self.is_out = False
         self.near: list[set[int]] = [set() for _ in range(size)]
         self.flooded = [0] * size
@@ -86,15 +88,15 @@ class Town(World):
         friends = [sorted(follows[number] - {size}) for number in follows]
         for number in follows:
             known = tuple(
-                each for source in (number, *friends[number]) for each in contacts[source]
+                contact for source in (number, *friends[number]) for contact in contacts[source]
             )
             self.peers.append(LabPeer(self, number, contacts=known))
         self.followers = {
-            each: [p for p in self.peers if each in follows[p.number]] for each in follows
+            author: [p for p in self.peers if author in follows[p.number]] for author in follows
         }
         for peer in self.peers:
             peer.publish()
-            offer_shuffled(peer, [self.peers[each] for each in friends[peer.number]])
+            offer_shuffled(peer, [self.peers[friend] for friend in friends[peer.number]])
             self.at(self.rng.within(0.0, 10.0), self._start, peer)
         self.run(SETTLE_S)
 
@@ -107,8 +109,8 @@ class Town(World):
         count = max(2, len(self.peers) // PEOPLE_PER_STATION)
         owners = Rng(self.seed, "stations").sample(self.peers, count)
         homes = {peer: self.walks[peer.number][0].origin for peer in owners}
-        for place, peer in enumerate(owners):
-            heard = [each for each in owners[:place] if abs(homes[each] - homes[peer]) < RADIO_M]
+        for index, peer in enumerate(owners):
+            heard = [owner for owner in owners[:index] if abs(homes[owner] - homes[peer]) < RADIO_M]
             stations.add(peer, heard)
 
     def run_outage(self) -> Self:
@@ -116,7 +118,7 @@ class Town(World):
         self.is_out = True
         self.byte_count = 0
         self.post_bytes = 0
-        self.swallow(lambda one, other: other.number not in self.near[one.number])
+        self.swallow(lambda peer, other: other.number not in self.near[peer.number])
         rng = Rng(self.seed, "outage")
         phases = [rng.within(0.0, ANNOUNCE_S) for _ in self.peers]
         for peer in self.peers:
@@ -197,8 +199,8 @@ class Town(World):
     def flooded_bytes(self) -> int:
         """Return the bytes of flooding: each post once to everybody whom it reached."""
         return sum(
-            size * (sum(posts >> place & 1 for posts in self.flooded) - 1)
-            for place, size in enumerate(self.post_sizes)
+            size * (sum(posts >> index & 1 for posts in self.flooded) - 1)
+            for index, size in enumerate(self.post_sizes)
         )
 
     def dial(self, client: LabPeer, address: str) -> None:

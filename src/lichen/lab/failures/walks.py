@@ -14,7 +14,7 @@ from lichen.lab.world.rng import Rng
 SPEED_M_PER_S: Final = 1.4
 WALKING_SHARE: Final = 0.15
 MEAN_DISTANCE: Final = 0.5214
-"""Between two random points of a square of side 1."""
+"""The mean distance between two random points of a square of side 1."""
 
 
 class Leg(NamedTuple):
@@ -42,24 +42,24 @@ def draw_walk(rng: Rng, side_m: float, duration_s: float) -> list[Leg]:
     now = 0.0
     while now < duration_s:
         leaves = now + rng.exponential(rest_s)
-        way = side_m * complex(rng.random(), rng.random()) - home
-        way_s = sqrt(_dot(way, way)) / SPEED_M_PER_S
-        now = leaves + 2 * way_s
-        velocity = way / way_s
-        legs += Leg(leaves, home, 0j), Leg(leaves + way_s, home - velocity * leaves, velocity)
+        route = side_m * complex(rng.random(), rng.random()) - home
+        route_s = sqrt(_dot(route, route)) / SPEED_M_PER_S
+        now = leaves + 2 * route_s
+        velocity = route / route_s
+        legs += Leg(leaves, home, 0j), Leg(leaves + route_s, home - velocity * leaves, velocity)
         legs.append(Leg(now, home + velocity * now, -velocity))
     return legs
 
 
 def meetings(walks: Sequence[list[Leg]], reach_m: float, duration_s: float) -> list[Meeting]:
     """Return all meetings, the earliest first."""
-    found = []
+    all_meetings = []
     for first, second in combinations(range(len(walks)), 2):
         spans: dict[float, float] = {}
         for start, end in _spans(walks[first], walks[second], reach_m, duration_s):
             spans[end] = spans.pop(start, start)  # a meeting may go on over several legs
-        found += [Meeting(start, end, first, second) for end, start in spans.items()]
-    return sorted(found)
+        all_meetings += [Meeting(start, end, first, second) for end, start in spans.items()]
+    return sorted(all_meetings)
 
 
 def _spans(
@@ -69,13 +69,13 @@ def _spans(
     here = 0
     there = 0
     while now < duration_s:
-        one = first[here]
-        other = second[there]
+        first_leg = first[here]
+        second_leg = second[there]
         start = now
-        end = min(one.end, other.end, duration_s)
-        now, here, there = end, here + (one.end == end), there + (other.end == end)
-        gap = one.origin - other.origin
-        velocity = one.velocity - other.velocity
+        end = min(first_leg.end, second_leg.end, duration_s)
+        now, here, there = end, here + (first_leg.end == end), there + (second_leg.end == end)
+        gap = first_leg.origin - second_leg.origin
+        velocity = first_leg.velocity - second_leg.velocity
         square = _dot(velocity, velocity)
         nearest_at = -_dot(gap, velocity) / square if square else 0.0
         gap += velocity * nearest_at
@@ -87,5 +87,5 @@ def _spans(
                 yield start, end
 
 
-def _dot(one: complex, other: complex) -> float:
-    return one.real * other.real + one.imag * other.imag
+def _dot(first: complex, second: complex) -> float:
+    return first.real * second.real + first.imag * second.imag

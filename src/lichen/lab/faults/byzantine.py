@@ -72,13 +72,13 @@ class Tampering:
 
 def _lie(items: list[bytes], kind: BodyType, _rng: Rng) -> list[bytes]:
     """Claim a thousand messages more of every feed than there are, and want none."""
-    for place, item in enumerate(items):
+    for index, item in enumerate(items):
         if kind is BodyType.JSON and item.startswith(b'{"@'):
             notes = {
                 feed: note if note < 0 else encode_note((note >> 1) + 1000, receives=False)
                 for feed, note in orjson.loads(item).items()
             }
-            items[place] = orjson.dumps(notes)
+            items[index] = orjson.dumps(notes)
     return items
 
 
@@ -97,10 +97,10 @@ def _garble(items: list[bytes], kind: BodyType, rng: Rng) -> list[bytes]:
     if kind is BodyType.BINARY:
         return [rng.octets(len(item)) for item in items]
     if rng.happens(0.3):
-        place = rng.below(len(items))
-        truncated = items[place][: 1 + rng.below(len(items[place]))]
+        index = rng.below(len(items))
+        truncated = items[index][: 1 + rng.below(len(items[index]))]
         noise = rng.octets(rng.between(1, 100))
-        items[place] = rng.pick((truncated, noise, b'{"@":1e999}', b'{"previous":null}', b"[]"))
+        items[index] = rng.pick((truncated, noise, b'{"@":1e999}', b'{"previous":null}', b"[]"))
     return items
 
 
@@ -128,17 +128,17 @@ def _splice(items: list[bytes], _kind: BodyType, rng: Rng) -> list[bytes]:
     """Swap, leave out, repeat or renumber a message between others."""
     if len(items) < _SPLICED_MIN or not all(map(_is_message, items)):
         return items
-    place = rng.between(1, len(items) - 2)
+    index = rng.between(1, len(items) - 2)
     match rng.below(5):
         case 0:
-            items[place - 1], items[place] = items[place], items[place - 1]
+            items[index - 1], items[index] = items[index], items[index - 1]
         case 1:
-            del items[place]
+            del items[index]
         case 2:
-            items[place] = items[place - 1]
+            items[index] = items[index - 1]
         case 3:
-            value = orjson.loads(items[place - 1])
-            items[place] = orjson.dumps({**value, "sequence": value["sequence"] + 1})
+            value = orjson.loads(items[index - 1])
+            items[index] = orjson.dumps({**value, "sequence": value["sequence"] + 1})
     return items
 
 
@@ -174,8 +174,8 @@ class TwoFaced(LabPeer):
         if sequence > FORKS_AFTER:
             text = orjson.dumps({"type": "post", "text": f"to you alone {sequence}"})
             at = float(START_MS + sequence)
-            made = self.world.feed_format.create(text, self.identity, self._state, at)
-            own = made.data
+            message = self.world.feed_format.create(text, self.identity, self._state, at)
+            own = message.data
         self.second.append(own)
         chained = self.world.feed_format.chain_text(own)
         assert isinstance(chained, ChainedMessage), "it was just made"

@@ -52,10 +52,10 @@ def fuzz(
             failures.append(outcome)
             if len(failures) >= failures_max:
                 break
-    fault = tally.fault(CHECKS)
+    failure_reason = tally.fault(CHECKS)
     if failures:
-        fault = f"seed {failures[0].seed}: {failures[0].failure}"
-    return Fuzzed(runs, events, virtual_s, tuple(failures), dict(tally.counts), fault)
+        failure_reason = f"seed {failures[0].seed}: {failures[0].failure}"
+    return Fuzzed(runs, events, virtual_s, tuple(failures), dict(tally.counts), failure_reason)
 
 
 class Shrinker:

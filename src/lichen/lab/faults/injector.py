@@ -78,8 +78,8 @@ class Injector:
         for _ in range(count):
             self._write(peer)
 
-    def _contact(self, peer: LabPeer, other: LabPeer, **words: bool) -> None:
-        self._write(peer, {"type": "contact", "contact": other.id, **words})
+    def _contact(self, peer: LabPeer, other: LabPeer, **flags: bool) -> None:
+        self._write(peer, {"type": "contact", "contact": other.id, **flags})
 
     def follow(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Follow somebody."""
@@ -102,9 +102,9 @@ class Injector:
     def start(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Start the given peer if it is down, or else the next one that is."""
         peers = self._world.peers
-        for each in peers[peer.number :] + peers[: peer.number]:
-            if not each.is_up:
-                each.start()
+        for candidate in peers[peer.number :] + peers[: peer.number]:
+            if not candidate.is_up:
+                candidate.start()
                 return
 
     def stop(self, peer: LabPeer, other: LabPeer, count: int) -> None:
@@ -197,7 +197,7 @@ class Injector:
 
     def swizzle(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Clog links one after the other, and release them in another order."""
-        ends = [end for each in self._world.peers for end in each.ends.values()]
+        ends = [end for owner in self._world.peers for end in owner.ends.values()]
         for end in ends:
             if self._rng.happens(0.5):
                 until = self._world.now + self._rng.within(0.5, 2.0 * count)
@@ -229,8 +229,8 @@ class Injector:
 
     def empty(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Free up all full disks."""
-        for each in self._world.peers:
-            each.disk.is_full = False
+        for owner in self._world.peers:
+            owner.disk.is_full = False
 
     def spoil(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Let the next writes of a disk fail."""
@@ -264,11 +264,11 @@ class Injector:
     def keep_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:
         """Let two peers offer the same blob, without pushing it."""
         data = self._rng.octets(8) * (count // 8 + 1)
-        for each in (peer, other):
-            if each.is_up:
-                blob = each.blobs.add(data)
-                self._world.dispatch(each, events.BlobsOffered("lab", (blob,)))
-                self._world.dispatch(each, events.BlobStored(blob, len(data)))
+        for holder in (peer, other):
+            if holder.is_up:
+                blob = holder.blobs.add(data)
+                self._world.dispatch(holder, events.BlobsOffered("lab", (blob,)))
+                self._world.dispatch(holder, events.BlobStored(blob, len(data)))
                 self.blobs.append(blob)
 
     def want_blob(self, peer: LabPeer, other: LabPeer, count: int) -> None:

@@ -136,16 +136,16 @@ def draw_plan(seed: int, faults: int = 40) -> Plan:
     links = [pair if rng.happens(0.5) else pair[::-1] for pair in links]
     density = rng.pick((0.4, 0.7, 1.0, 1.0))
     follows = [pair for pair in itertools.permutations(range(peers), 2) if rng.happens(density)]
-    found: list[Fault] = []
+    drawn_faults: list[Fault] = []
     at_s = 2.0
     blocks = rng.happens(0.5)
     for _ in range(faults):
         at_s += rng.exponential(1.2)
         fault = _draw_fault(rng, round(at_s, 3), peers, links, tuple(roles))
         if blocks or fault.kind not in {"block", "unblock"}:
-            found.append(fault)
-    found += _draw_time_faults(Rng(seed, "time"), peers, at_s)
-    found.sort(key=lambda fault: fault.at_s)
+            drawn_faults.append(fault)
+    drawn_faults += _draw_time_faults(Rng(seed, "time"), peers, at_s)
+    drawn_faults.sort(key=lambda fault: fault.at_s)
     return Plan(
         seed=seed,
         peers=peers,
@@ -154,7 +154,7 @@ def draw_plan(seed: int, faults: int = 40) -> Plan:
         links=tuple(links),
         roles=roles,
         posts=tuple(rng.between(0, 30) for _ in range(peers)),
-        faults=tuple(found),
+        faults=tuple(drawn_faults),
         lasts_s=round(at_s + 5.0, 3),
         sync_s=rng.pick((1.0, 1.0, 20.0)),
         audit_s=rng.pick((0.05, 1.0, 5.0)),

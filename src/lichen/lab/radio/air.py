@@ -143,7 +143,9 @@ class Air:
 
     def _contend(self, site: Site) -> None:
         # A carrier is noticed one slot after it began.
-        is_busy = any(each.sends_within(self.now, self.now - SLOT_S) for each in site.in_range)
+        is_busy = any(
+            neighbour.sends_within(self.now, self.now - SLOT_S) for neighbour in site.in_range
+        )
         if is_busy or not self._rng.happens(PERSISTENCE):
             self._at(self.now + SLOT_S, partial(self._contend, site))
             return
@@ -158,7 +160,7 @@ class Air:
         if site.queue:
             self._at(self.now + SLOT_S, partial(self._contend, site))
         for listener in site.in_range:
-            others = (each for each in (listener, *listener.in_range) if each is not site)
-            is_garbled = any(each.sends_within(start, end) for each in others)
+            others = (other for other in (listener, *listener.in_range) if other is not site)
+            is_garbled = any(other.sends_within(start, end) for other in others)
             if not is_garbled and not self._rng.happens(self.loss):
                 self.deliver(listener, Heard(frame))

@@ -29,8 +29,8 @@ class NewcomerOutcome(msgspec.Struct, frozen=True):
 class Street:
     """Two stations, some minutes after a third has joined them.
 
-    ``lacking`` says how many messages of each feed it lacks, from the first station's feed on.
-    Its own feed, the third, is empty.
+    ``lacking`` says how many messages of each feed the newcomer lacks, from the first station's
+    feed on. The newcomer's own feed, the third, is empty.
     """
 
     def __init__(
@@ -46,8 +46,10 @@ class Street:
         air = town.air
         own = town.feeds[2]
         town.written[own] = []
-        lengths = {feed: len(each) for feed, each in town.written.items()}
-        for feed, count in zip((each for each in lengths if each != own), lacking, strict=False):
+        lengths = {feed: len(messages) for feed, messages in town.written.items()}
+        for feed, count in zip(
+            (author for author in lengths if author != own), lacking, strict=False
+        ):
             town.written[feed] += [bytes(size)] * count
         self.author = town.add([])
         self.neighbour = town.add([self.author])
@@ -98,10 +100,10 @@ class Street:
 
 def join_street(seed: int, lacking: Sequence[int], channel: Channel) -> NewcomerOutcome:
     """Lose a post in one run, and let the newcomer consent in another."""
-    one, other = (Street(seed, lacking, channel=channel) for _ in range(2))
+    post_run, consent_run = (Street(seed, lacking, channel=channel) for _ in range(2))
     return NewcomerOutcome(
-        lost_post_s=one.lose_post(),
-        own_messages_s=other.introduce(),
-        backlog_s=other.catch_up(),
-        busiest_hour_s=max(one.busiest_hour_s(), other.busiest_hour_s()),
+        lost_post_s=post_run.lose_post(),
+        own_messages_s=consent_run.introduce(),
+        backlog_s=consent_run.catch_up(),
+        busiest_hour_s=max(post_run.busiest_hour_s(), consent_run.busiest_hour_s()),
     )

@@ -64,7 +64,7 @@ class RadioTown:
     def add(self, in_range: Sequence[Site], lengths: dict[FeedId, int] | None = None) -> Site:
         """Switch a station on. By default it has all that was written."""
         number = len(self.air.sites)
-        lengths = lengths or {feed: len(each) for feed, each in self.written.items()}
+        lengths = lengths or {feed: len(messages) for feed, messages in self.written.items()}
         feeds = MemoryFeeds(self.written, lengths)
         rng = Rng("station", self._seed, number)
         own = self.feeds[number]
@@ -104,7 +104,7 @@ def post_over_hops(seed: int, *, floods: bool = False) -> RadioOutcome:
     """Publish a post among 30 stations at random places, connected over several hops."""
     town = RadioTown(seed, feeds=30, floods=floods)
     for earlier in _place(town.rng, 30):
-        town.add([town.air.sites[each] for each in earlier])
+        town.add([town.air.sites[number] for number in earlier])
     return _spread_post(town)
 
 
@@ -113,8 +113,8 @@ def missed_day(seed: int, *, floods: bool = False) -> RadioOutcome:
     town = RadioTown(seed, feeds=50, floods=floods)
     air = town.air
     rng = town.rng
-    before = {feed: len(each) for feed, each in town.written.items()}
-    sizes = [rng.between(400, 2400) if each < 15 else rng.between(80, 200) for each in range(100)]
+    before = {feed: len(messages) for feed, messages in town.written.items()}
+    sizes = [rng.between(400, 2400) if index < 15 else rng.between(80, 200) for index in range(100)]
     missed = [rng.octets(size) for size in sizes]
     for packed in missed:
         town.written[rng.pick(town.feeds)].append(packed)
@@ -168,6 +168,8 @@ def _place(rng: Rng, count: int) -> list[list[int]]:
         ]
         reached = {0}
         for _ in range(count):
-            reached.update(each for pair in pairs if reached.intersection(pair) for each in pair)
+            reached.update(
+                station for pair in pairs if reached.intersection(pair) for station in pair
+            )
         if len(reached) == count:
             return [[a for a, b in pairs if b == number] for number in range(count)]

@@ -52,8 +52,8 @@ class SealedIdentity(Identity, frozen=True):
 
 def lab_identity(number: int, *, is_sealed: bool = True) -> Identity:
     """Return the key pair of a peer number. The keys are real, even if they only seal."""
-    made = generate_identity(sha256(f"lichen lab peer {number}".encode()).digest())
-    return SealedIdentity(made.id, made.secret) if is_sealed else made
+    identity = generate_identity(sha256(f"lichen lab peer {number}".encode()).digest())
+    return SealedIdentity(identity.id, identity.secret) if is_sealed else identity
 
 
 class _Known(msgspec.Struct):

@@ -238,7 +238,7 @@ class End:
     """The link has not been broken, and this side has not closed it."""
     calls: CallTable = field(default_factory=CallTable)
     pipe: Pipe = field(init=False)
-    """To the other end."""
+    """The pipe that carries this end's commands to the other end."""
     other: End = field(init=False)
 
     @property
@@ -301,11 +301,11 @@ class Square(msgspec.Struct):
 
     def place(self, peer: int) -> tuple[float, float]:
         """Return a peer's position, as fractions of the side."""
-        found = self._places.get(peer)
-        if found is None:
+        position = self._places.get(peer)
+        if position is None:
             rng = Rng(self.seed, "place", peer)
-            found = self._places[peer] = (rng.random(), rng.random())
-        return found
+            position = self._places[peer] = (rng.random(), rng.random())
+        return position
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return the delay over the distance between them."""

@@ -121,7 +121,7 @@ class MemoryLog:
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
         """Return whether the signature of a message was checked."""
         stretches = self.unaudited.get(feed, ())
-        return not any(each.first <= sequence <= each.last for each in stretches)
+        return not any(stretch.first <= sequence <= stretch.last for stretch in stretches)
 
     @property
     def unaudited_count(self) -> int:
@@ -153,8 +153,8 @@ class MemoryLog:
         )
 
     def _contacts_in(self, messages: Sequence[bytes]) -> list[Contact]:
-        found = (parse_contact(self._read(data)) for data in messages if b'"contact"' in data)
-        return [contact for contact in found if contact is not None]
+        parsed = (parse_contact(self._read(data)) for data in messages if b'"contact"' in data)
+        return [contact for contact in parsed if contact is not None]
 
     # Changes
 
@@ -261,10 +261,14 @@ class MemoryLog:
         """Audit part of a range, and truncate the feed before the first invalid message."""
         before = self.audited(feed)
         stretches = self.unaudited[feed]
-        source = next(each.source for each in stretches if each.first <= first <= each.last)
+        source = next(
+            stretch.source for stretch in stretches if stretch.first <= first <= stretch.last
+        )
         messages = (self._read(data) for data in self.feeds[feed][first - 1 : last])
-        invalid = (each for each in messages if isinstance(self._format.verify(each), Rejected))
-        wrong = next((each.sequence for each in invalid), None)
+        invalid = (
+            message for message in messages if isinstance(self._format.verify(message), Rejected)
+        )
+        wrong = next((message.sequence for message in invalid), None)
         if wrong is not None:
             last = _UNBOUNDED
             self.lost_contacts += self._contacts_in(self.feeds[feed][wrong - 1 :])

@@ -64,7 +64,7 @@ class Disk:
         self.is_full = False
         self.faults_left = 0
         self.write_s = write_s
-        """From ``Ingest`` to ``Ingested``."""
+        """The shortest and the longest time from ``Ingest`` to ``Ingested``."""
 
     def fault(self) -> str | None:
         """Return why a write fails, None if it does not."""
@@ -219,8 +219,10 @@ class LabPeer:
 
     def offer(self, *others: LabPeer) -> None:
         """Make addresses known, now and in later runs, as ``pub`` messages do."""
-        addresses = tuple(Address(each.address, each.id, False, events.FROM_PUB) for each in others)
-        self.offered.update((each.address, each) for each in addresses)
+        addresses = tuple(
+            Address(other.address, other.id, False, events.FROM_PUB) for other in others
+        )
+        self.offered.update((address.address, address) for address in addresses)
         self.world.dispatch(self, events.AddressesOffered(addresses))
 
     def vanish(self) -> None:
@@ -294,7 +296,10 @@ class LabPeer:
         self.blobs.crash()
 
     def restore(self, shares: tuple[int, int]) -> None:
-        """Restore an older backup, which has the fraction ``shares`` of each feed."""
+        """Restore an older backup, which has only the beginning of each feed.
+
+        ``shares`` is the fraction that it has, as numerator and denominator.
+        """
         if self.is_up:
             self.crash()
         for feed in list(self.log.feeds):

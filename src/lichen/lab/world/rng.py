@@ -74,9 +74,9 @@ class Rng:
     def sample[Item](self, items: Sequence[Item], count: int) -> list[Item]:
         """Return ``count`` of the items, without replacement."""
         rest = list(items)
-        for place in range(count):
-            other = place + self.below(len(rest) - place)
-            rest[place], rest[other] = rest[other], rest[place]
+        for index in range(count):
+            other = index + self.below(len(rest) - index)
+            rest[index], rest[other] = rest[other], rest[index]
         return rest[:count]
 
     def octets(self, count: int) -> bytes:

@@ -80,7 +80,7 @@ def find_regions(maps: str) -> list[tuple[int, int]]:
         span, mode, _, _, inode, *name = line.split(maxsplit=5)
         if mode != _PRIVATE or inode != "0" or (name and name[0] != "[heap]"):
             continue
-        first, end = (int(place, 16) for place in span.split("-"))
+        first, end = (int(address, 16) for address in span.split("-"))
         start = -(-first // HUGE_BYTES) * HUGE_BYTES
         length = end // HUGE_BYTES * HUGE_BYTES - start
         if length > 0:

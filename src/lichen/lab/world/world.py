@@ -185,16 +185,16 @@ class World:
             return
         claims = [
             (
-                each.connection,
-                Claimed(each.batch, each.source, each.verifies_all or self.verifies_all),
+                effect.connection,
+                Claimed(effect.batch, effect.source, effect.verifies_all or self.verifies_all),
             )
-            for each in peer.waiting
+            for effect in peer.waiting
         ]
         peer.waiting.clear()
-        fault = peer.disk.fault()
-        if fault is not None:
+        error = peer.disk.fault()
+        if error is not None:
             for connection, claim in claims:
-                self.dispatch(peer, events.IngestFailed(connection, len(claim.batch), fault))
+                self.dispatch(peer, events.IngestFailed(connection, len(claim.batch), error))
             return
         was_flushed = not peer.log.unflushed
         answers = peer.log.ingest_all(claims)
@@ -217,11 +217,11 @@ class World:
         peer.is_auditing = False
         was_flushed = not peer.log.unflushed
         if peer.disk.fault() is None:
-            found = peer.log.audit(AUDIT_MESSAGES)
-            for number, news in enumerate(found, 1):
+            outcomes = peer.log.audit(AUDIT_MESSAGES)
+            for number, news in enumerate(outcomes, 1):
                 if isinstance(news, events.AuditFailed) and news.source is not None:
                     peer.distrusted[news.source] = None
-                peer.unreported = len(found) - number
+                peer.unreported = len(outcomes) - number
                 self.dispatch(peer, news)
         if was_flushed and peer.log.unflushed:
             self.after(self.sync_s, peer.sync, run)
@@ -379,8 +379,8 @@ class World:
 
     def break_link(self, end: End, reason: str) -> None:
         """Break a link: data in transit is lost, and both ends are notified."""
-        for each in (end, end.other):
-            self._drop(each, reason)
+        for side in (end, end.other):
+            self._drop(side, reason)
 
     def _drop(self, end: End, reason: str) -> None:
         if end.is_alive:

@@ -20,12 +20,12 @@ def rates(returns: Ints, gain: float, cost: float, floor: float, rng: ArrayRng) 
     """Return the rate alpha, slot by slot and run by run; ``returns`` is A in the same shape."""
     alpha = np.zeros(returns.shape[1])
     left = np.zeros(returns.shape[1], dtype=np.int64)
-    found = np.empty(returns.shape)
+    history = np.empty(returns.shape)
     for slot, came in enumerate(returns):
         alpha = np.maximum(alpha - cost * left + gain * came, floor)
         left = rng.poisson(alpha)
-        found[slot] = alpha
-    return found
+        history[slot] = alpha
+    return history
 
 
 def expected_rates(means: Floats, cost: float, floor: float) -> Floats:
@@ -38,18 +38,18 @@ def expected_rates(means: Floats, cost: float, floor: float) -> Floats:
     weights = np.zeros(len(values))
     weights[0] = 1.0
     moves = {mean: _moves(float(mean), values, len(steps)) for mean in np.unique(means)}
-    found = np.empty(len(means))
+    expected = np.empty(len(means))
     for slot, mean in enumerate(means):
         weights = weights @ moves[mean]
-        found[slot] = weights @ values
-    return found
+        expected[slot] = weights @ values
+    return expected
 
 
 def _moves(mean: float, values: Floats, levels: int) -> Floats:
     """Return the transition matrix of the rates: A - D steps up, or down to the floor."""
     most = levels - 1
     came = _poisson(mean, levels)
-    found = np.zeros((2 * levels, 2 * levels))
+    transitions = np.zeros((2 * levels, 2 * levels))
     for row, value in enumerate(values):
         half, level = divmod(row, levels)
         # Index p of ``changes`` means p - most steps.
@@ -57,10 +57,10 @@ def _moves(mean: float, values: Floats, levels: int) -> Floats:
         targets = level + np.arange(len(changes)) - most
         least = 0 if half else 1
         fits = (targets >= least) & (targets <= most)
-        found[row, half * levels + targets[fits]] = changes[fits]
-        found[row, levels] += changes[targets < least].sum()
-        found[row, half * levels + most] += 1 - found[row].sum()
-    return found
+        transitions[row, half * levels + targets[fits]] = changes[fits]
+        transitions[row, levels] += changes[targets < least].sum()
+        transitions[row, half * levels + most] += 1 - transitions[row].sum()
+    return transitions
 
 
 def _poisson(mean: float, count: int) -> Floats:

@@ -114,7 +114,7 @@ def _slots(starts: Ints, rows: Ints) -> Ints:
 
 
 def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
-    """Do the same peer by peer, for numba."""
+    """Return the hop at which each peer is reached, like ``_spread``, in loops for numba."""
     peers = len(starts) - 1
     hops = np.full(peers, UNREACHED, dtype=np.int64)
     # One byte a peer is looked up at random for every link: it fits the cache, hops do not.
@@ -131,8 +131,8 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
         frontier_end = tail
         # A wide frontier is scanned in row order, which is faster in memory.
         is_wide = frontier_end - head > peers // 16
-        for place in range(0 if is_wide else head, peers if is_wide else frontier_end):
-            peer = place if is_wide else queue[place]
+        for index in range(0 if is_wide else head, peers if is_wide else frontier_end):
+            peer = index if is_wide else queue[index]
             if hops[peer] != hop - 1:
                 continue
             for slot in range(starts[peer], starts[peer + 1]):
@@ -152,7 +152,7 @@ class Settled(msgspec.Struct, frozen=True):
     hops: Ints
     """For each peer how many links the message crosses, -1 where it never comes."""
     at_s: Floats
-    """For each peer when it is in the log."""
+    """For each peer, when the message is in its log; infinite if it never comes."""
     sends: int
     notes: int
 

@@ -15,9 +15,9 @@ STEP_S = 1.0
 
 def choice(first: Floats, second: Floats, power: float, inertia: float) -> Floats:
     """Return the probability to take the first branch."""
-    one = (inertia + first) ** power
-    other = (inertia + second) ** power
-    return np.asarray(one / (one + other))
+    first_weight = (inertia + first) ** power
+    second_weight = (inertia + second) ** power
+    return np.asarray(first_weight / (first_weight + second_weight))
 
 
 def equal_branches(
@@ -48,21 +48,21 @@ def unequal_branches(ratio: float, runs: int, rng: ArrayRng) -> Floats:
     watch_s = 1200
     lengths = (short_s, round(short_s * ratio))
     marks = np.zeros((2, 2, runs))
-    """At nest and food, on the short and the long branch."""
+    """The marks at each fork (nest, food), on the short and the long branch."""
     arriving = np.zeros((2, 2, end_s + max(lengths) + 1, runs), dtype=np.int64)
     """Arrivals at each end, by branch and second."""
     watched = np.zeros((2, runs))
     for now in range(end_s):
         coming = rng.poisson(np.full(runs, 0.5 * STEP_S))
-        for place in (0, 1):
-            marks[place] += arriving[place, :, now]
-        for place in (0, 1):
-            here = coming if place == 0 else arriving[1, :, now].sum(axis=0)
-            odds = choice(marks[place, 0], marks[place, 1], 2, 20)
+        for fork in (0, 1):
+            marks[fork] += arriving[fork, :, now]
+        for fork in (0, 1):
+            here = coming if fork == 0 else arriving[1, :, now].sum(axis=0)
+            odds = choice(marks[fork, 0], marks[fork, 1], 2, 20)
             short = rng.binomial(here, np.minimum(odds, 1 - 1e-12))
             for branch, count in enumerate((short, here - short)):
-                marks[place, branch] += count
-                arriving[1 - place, branch, now + lengths[branch]] += count
+                marks[fork, branch] += count
+                arriving[1 - fork, branch, now + lengths[branch]] += count
                 if now >= watch_s:
                     watched[branch] += count
     return np.asarray(watched[0] / np.maximum(watched.sum(axis=0), 1))

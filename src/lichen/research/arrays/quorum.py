@@ -52,10 +52,10 @@ def first_quorums(
     for step in range(1, round(end / STEP) + 1):
         counts = _step_on(swarm, counts, rng)
         most = counts.max(axis=1)
-        for place, quorum in enumerate(quorums):
-            is_met = (most >= quorum) & (sites[:, place] < 0)
-            times[is_met, place] = step * STEP
-            sites[is_met, place] = counts[is_met].argmax(axis=1)
+        for column, quorum in enumerate(quorums):
+            is_met = (most >= quorum) & (sites[:, column] < 0)
+            times[is_met, column] = step * STEP
+            sites[is_met, column] = counts[is_met].argmax(axis=1)
         if (sites >= 0).all():
             break
     return times, sites

@@ -36,7 +36,7 @@ def reconcile(
     """Simulate updates and reconciliation. ``wanted`` is each participant's desired rate."""
     count = len(wanted)
     known = np.zeros((count, count), dtype=np.int64)
-    made = np.zeros((seconds + 1, count), dtype=np.int64)
+    update_counts = np.zeros((seconds + 1, count), dtype=np.int64)
     credit = rng.fractions(count)
     rates = wanted.copy() if control is None else wanted * rng.fractions(count)
     staleness = np.zeros(seconds)
@@ -45,17 +45,17 @@ def reconcile(
         credit += rates
         known[own, own] += credit.astype(np.int64)
         credit %= 1
-        made[now + 1] = known[own, own]
-        for one in rng.order(count):
-            other = int(rng.others(count, np.array([one]))[0])
-            is_full = _send(known, one, other, packet), _send(known, other, one, packet)
+        update_counts[now + 1] = known[own, own]
+        for caller in rng.order(count):
+            other = int(rng.others(count, np.array([caller]))[0])
+            is_full = _send(known, caller, other, packet), _send(known, other, caller, packet)
             if control is not None:
-                rates[one] = rates[other] = (rates[one] + rates[other]) / 2
-                for sender, full in zip((one, other), is_full, strict=True):
+                rates[caller] = rates[other] = (rates[caller] + rates[other]) / 2
+                for sender, full in zip((caller, other), is_full, strict=True):
                     rates[sender] *= 1 - control.share if full else 1
                     rates[sender] += 0 if full else control.step
                     rates[sender] = min(rates[sender], wanted[sender])
-        oldest = _first_missed(made[: now + 2], known.min(axis=0))
+        oldest = _first_missed(update_counts[: now + 2], known.min(axis=0))
         staleness[now] = now + 1 - oldest
     return Reconciled(staleness, rates)
 
@@ -74,7 +74,7 @@ def _send(known: Ints, sender: int, receiver: int, packet: int) -> bool:
     return bool(missing.sum() > packet)
 
 
-def _first_missed(made: Ints, known_by_all: Ints) -> int:
+def _first_missed(update_counts: Ints, known_by_all: Ints) -> int:
     """Return the second in which the oldest update that somebody misses was made; else the last."""
-    is_missed = (made > known_by_all).any(axis=1)
-    return int(np.argmax(is_missed)) if is_missed.any() else len(made) - 1
+    is_missed = (update_counts > known_by_all).any(axis=1)
+    return int(np.argmax(is_missed)) if is_missed.any() else len(update_counts) - 1

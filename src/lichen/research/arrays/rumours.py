@@ -52,8 +52,8 @@ class _Crowd:
 
     def partners(self, cells: Ints) -> Ints:
         """Return somebody else of the same run for each cell."""
-        places = cells % self.peers
-        return np.asarray(cells - places + self.rng.others(self.peers, places))
+        peer_numbers = cells % self.peers
+        return np.asarray(cells - peer_numbers + self.rng.others(self.peers, peer_numbers))
 
     def hear(self, cells: Ints) -> Ints:
         """Let peers learn the rumour and return those to whom it was new."""
@@ -96,14 +96,14 @@ def pull_feedback(peers: int, counter: int, runs: int, rng: ArrayRng) -> Rumour:
         is_active = np.zeros(len(crowd.knows), dtype=bool)
         is_active[crowd.active] = True
         asking = _runs_alive(crowd, is_active)
-        asked = crowd.partners(asking)
-        answered = is_active[asked]
-        asking, asked = asking[answered], asked[answered]
+        partners = crowd.partners(asking)
+        answered = is_active[partners]
+        asking, partners = asking[answered], partners[answered]
         crowd.sends += len(asking)
         was_needed = np.zeros(len(crowd.knows), dtype=bool)
-        was_needed[asked[~crowd.knows[asking]]] = True
+        was_needed[partners[~crowd.knows[asking]]] = True
         was_asked = np.zeros(len(crowd.knows), dtype=bool)
-        was_asked[asked] = True
+        was_asked[partners] = True
         useless = crowd.counter[crowd.active] + was_asked[crowd.active]
         counts = np.where(was_needed[crowd.active], 0, useless)
         crowd.counter[crowd.active] = counts
@@ -159,6 +159,6 @@ def rounds_to_all(way: Way, peers: int, rng: ArrayRng) -> int:
         if way is not Way.PUSH:
             asking = np.flatnonzero(~knows)
             informed.append(asking[knows[rng.others(peers, asking)]])
-        for places in informed:
-            knows[places] = True
+        for listeners in informed:
+            knows[listeners] = True
     return rounds

@@ -121,8 +121,8 @@ class _Pressures:
         drive = np.zeros(points)
         drive[self._rank[source]] = flow
         drive[self._rank[sink]] = -flow
-        found = linalg.solveh_banded(self._band, drive, check_finite=False)
-        return np.asarray(found[self._rank])
+        pressures = linalg.solveh_banded(self._band, drive, check_finite=False)
+        return np.asarray(pressures[self._rank])
 
 
 def joins_all(mesh: Mesh, is_kept: Flags) -> bool:
@@ -144,8 +144,8 @@ def measure_mould(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
     spanning = csgraph.minimum_spanning_tree(sparse.csr_array(apart))
     apart_in_tree = csgraph.shortest_path(spanning, directed=False)
     roads = edge_matrix(mesh.points, first, second, lengths)
-    ways = csgraph.dijkstra(roads, directed=False, indices=mesh.cities)[:, mesh.cities]
-    if not np.isfinite(ways).all():
+    distances = csgraph.dijkstra(roads, directed=False, indices=mesh.cities)[:, mesh.cities]
+    if not np.isfinite(distances).all():
         return Mould(False, np.nan, np.nan, np.nan, share_whole)
     bridges = sum(
         float(lengths[edge])
@@ -155,7 +155,7 @@ def measure_mould(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
     return Mould(
         True,
         float(lengths.sum() / spanning.sum()),
-        float(ways.sum() / apart_in_tree.sum()),
+        float(distances.sum() / apart_in_tree.sum()),
         float(1 - bridges / lengths.sum()),
         share_whole,
     )
@@ -163,20 +163,22 @@ def measure_mould(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
 
 def without_dead_ends(mesh: Mesh, is_kept: Flags) -> Flags:
     """Remove dead ends and components without a city."""
-    kept = is_kept.copy()
+    remains = is_kept.copy()
     is_city = np.zeros(mesh.points, dtype=bool)
     is_city[mesh.cities] = True
     while True:
-        degrees = np.bincount(mesh.first[kept], minlength=mesh.points)
-        degrees += np.bincount(mesh.second[kept], minlength=mesh.points)
+        degrees = np.bincount(mesh.first[remains], minlength=mesh.points)
+        degrees += np.bincount(mesh.second[remains], minlength=mesh.points)
         is_end = (degrees == 1) & ~is_city
-        loose = kept & (is_end[mesh.first] | is_end[mesh.second])
+        loose = remains & (is_end[mesh.first] | is_end[mesh.second])
         if not loose.any():
             break
-        kept &= ~loose
-    roads = edge_matrix(mesh.points, mesh.first[kept], mesh.second[kept], mesh.lengths[kept])
+        remains &= ~loose
+    roads = edge_matrix(
+        mesh.points, mesh.first[remains], mesh.second[remains], mesh.lengths[remains]
+    )
     _, labels = csgraph.connected_components(roads, directed=False)
-    return np.asarray(kept & np.isin(labels[mesh.first], labels[mesh.cities]))
+    return np.asarray(remains & np.isin(labels[mesh.first], labels[mesh.cities]))
 
 
 def edge_matrix(points: int, first: Ints, second: Ints, lengths: Floats) -> sparse.csr_array:
@@ -218,20 +220,20 @@ def maze(nodes: int, edges: int, rng: ArrayRng) -> Maze:
         length, path = _path(nodes, first, second, lengths)
         if len(path):
             break
-    ways = [
+    detour_lengths = [
         _path(nodes, np.delete(first, edge), np.delete(second, edge), np.delete(lengths, edge))[0]
         for edge in path
     ]
     is_on_path = np.zeros(edges, dtype=bool)
     is_on_path[path] = True
-    return Maze(first, second, lengths, is_on_path, min(ways) / length - 1)
+    return Maze(first, second, lengths, is_on_path, min(detour_lengths) / length - 1)
 
 
 def solve(mazes: list[Maze], nodes: int, dt: float, steps: int) -> list[bool]:
     """Return for each maze whether the tubes that stay are exactly the shortest path."""
-    first = np.array([one.first for one in mazes])
-    second = np.array([one.second for one in mazes])
-    lengths = np.array([one.lengths for one in mazes])
+    first = np.array([graph.first for graph in mazes])
+    second = np.array([graph.second for graph in mazes])
+    lengths = np.array([graph.lengths for graph in mazes])
     rows = np.arange(len(mazes))[:, None]
     tubes = np.ones(lengths.shape)
     drive = np.zeros((len(mazes), nodes, 1))
@@ -248,19 +250,19 @@ def solve(mazes: list[Maze], nodes: int, dt: float, steps: int) -> list[bool]:
         flow = np.abs(conductance * (pressure[rows, first] - pressure[rows, second]))
         tubes = np.maximum(MAZE_FLOOR, tubes + dt * (flow - tubes))
     return [
-        bool(np.array_equal(tubes[place] > 0.5, one.shortest)) for place, one in enumerate(mazes)
+        bool(np.array_equal(tubes[row] > 0.5, graph.shortest)) for row, graph in enumerate(mazes)
     ]
 
 
 def _path(nodes: int, first: Ints, second: Ints, lengths: Floats) -> tuple[float, list[int]]:
     """Return length and edges of the shortest path from node 0 to the last; no edges if none."""
     roads = edge_matrix(nodes, first, second, lengths)
-    ways, before = csgraph.dijkstra(roads, directed=False, indices=0, return_predecessors=True)
-    if not np.isfinite(ways).all():
-        return float(ways[-1]), []
+    distances, before = csgraph.dijkstra(roads, directed=False, indices=0, return_predecessors=True)
+    if not np.isfinite(distances).all():
+        return float(distances[-1]), []
     edges = {
-        (min(pair), max(pair)): place
-        for place, pair in enumerate(zip(first.tolist(), second.tolist(), strict=True))
+        (min(pair), max(pair)): edge
+        for edge, pair in enumerate(zip(first.tolist(), second.tolist(), strict=True))
     }
     path = []
     node = nodes - 1
@@ -268,4 +270,4 @@ def _path(nodes: int, first: Ints, second: Ints, lengths: Floats) -> tuple[float
         parent = int(before[node])
         path.append(edges[min(node, parent), max(node, parent)])
         node = parent
-    return float(ways[-1]), path
+    return float(distances[-1]), path

@@ -67,20 +67,20 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     is_gone = random_peers(graph, round(float(values["gone"]) * graph.peers), rng)
     is_gone[0] = False
     rows = []
-    for way, spread in WAYS.items():
-        stream = ArrayRng(seed, "broadcast", way)
+    for method, spread in WAYS.items():
+        stream = ArrayRng(seed, "broadcast", method)
         state = _Broadcast(graph, is_gone, float(values["loss"]), stream, np.full(graph.peers, -1))
         state.heard_at[0] = 0
         spread(state)
-        rows.append(_row(way, state))
+        rows.append(_row(method, state))
     return rows
 
 
-def _row(way: str, state: _Broadcast) -> ResultRow:
+def _row(method: str, state: _Broadcast) -> ResultRow:
     alive = int((~state.is_gone).sum())
     heard = np.sort(state.heard_at[state.has])
     return {
-        "way": way,
+        "way": method,
         "reach": len(heard) / alive,
         "rounds_p50": int(heard[len(heard) // 2]),
         "rounds_p99": int(heard[int(0.99 * (len(heard) - 1))]),

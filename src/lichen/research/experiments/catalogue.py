@@ -162,6 +162,6 @@ ANTS = Experiment(
 )
 
 EXPERIMENTS = {
-    one.name: one
-    for one in (TOPOLOGY, DEGREE, ELECTION, BROADCAST, FLOOD, GOSSIP, JOINING, SLIME, ANTS)
+    experiment.name: experiment
+    for experiment in (TOPOLOGY, DEGREE, ELECTION, BROADCAST, FLOOD, GOSSIP, JOINING, SLIME, ANTS)
 }

@@ -45,8 +45,10 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     rows: list[ResultRow] = []
     for schedule in Schedule:
         rng = ArrayRng(seed, "election", schedule)
-        made = elect(living, schedule, rng, loss=loss)
-        outcome = _Outcome(made.members & ~is_dead, made.rounds, made.copies, made.copies, 0)
+        election = elect(living, schedule, rng, loss=loss)
+        outcome = _Outcome(
+            election.members & ~is_dead, election.rounds, election.copies, election.copies, 0
+        )
         rows.append(_row(f"beeps, {schedule}", living, is_dead, outcome))
     outcome = _by_numbers(living, loss, ArrayRng(seed, "election", "numbers"))
     rows.append(_row("random numbers", living, is_dead, outcome))
@@ -67,11 +69,11 @@ def _world(seed: int, values: Values) -> tuple[Graph, Flags]:
     return graph, rng.flags(float(values["silent"]), peers)
 
 
-def _row(way: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRow:
+def _row(method: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRow:
     alive = int((~is_dead).sum())
     members = outcome.is_member & ~is_dead
     return {
-        "way": way,
+        "way": method,
         "rounds": outcome.rounds,
         "messages_each": outcome.messages / alive,
         "bits_each": outcome.bits / alive,

@@ -75,7 +75,10 @@ class Experiment(msgspec.Struct, frozen=True):
 
     def values(self, given: Values) -> dict[str, Value]:
         """Return every parameter's value, defaults where nothing was given."""
-        return {one.name: given.get(one.name, one.default) for one in self.parameters}
+        return {
+            parameter.name: given.get(parameter.name, parameter.default)
+            for parameter in self.parameters
+        }
 
 
 class Run(msgspec.Struct, frozen=True):
@@ -101,8 +104,8 @@ class Run(msgspec.Struct, frozen=True):
 
 def run_key(experiment: str, seed: int, parameters: Values, version: str = __version__) -> str:
     """Return the key of a run, by which finished runs are recognised."""
-    named: JsonValue = dict(sorted(parameters.items()))
-    return encode_compact([experiment, version, seed, named])
+    sorted_parameters: JsonValue = dict(sorted(parameters.items()))
+    return encode_compact([experiment, version, seed, sorted_parameters])
 
 
 def perform(experiment: Experiment, seed: int, parameters: Values) -> Run:

@@ -35,7 +35,8 @@ LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
 FAULTY_ROLES: Final = tuple(role for role in ROLES if role != "old")
 """The roles of faulty peers. A peer without EBT is honest."""
 SETTLE_S: Final = 30.0
-"""For links to come up before the first message, and for the last one to get around."""
+"""The time for links to come up before the first message, and for the last message to get around.
+"""
 AWAY_S: Final = 60.0
 """The mean time that a peer stays offline."""
 SHARES: Final = 20
@@ -115,7 +116,7 @@ class Gossip:
             role = self.rng.pick(FAULTY_ROLES) if number in self.faulty else ""
             kind = TwoFaced if role == "equivocate" else LabPeer
             peer = kind(world, number, hops_max=1, contacts=follows)
-            peer.addresses = {each.address: each for each in addresses[number]}
+            peer.addresses = {address.address: address for address in addresses[number]}
             peer.dials_all = True
             peer.behaviour = make_behaviour(role, Rng(seed, "crook", number))
             world.admit(peer)
@@ -184,7 +185,7 @@ class Gossip:
         due = self.messages * (self.graph.peers - len(self.faulty) - 1)
         delays = sorted(watch.delays_s)
         hops = sorted(watch.hops)
-        kept = max(1, watch.held)
+        stored_count = max(1, watch.held)
         return {
             "links": self.graph.links,
             "messages": self.messages,
@@ -193,9 +194,9 @@ class Gossip:
             "latency_p99_s": quantile(delays, 0.99),
             "hops_p50": quantile(hops, 0.5),
             "hops_p99": quantile(hops, 0.99),
-            "redundancy": copies / kept - 1,
-            "notes_each": world.note_count / kept,
-            "bytes_each": world.byte_count / kept,
+            "redundancy": copies / stored_count - 1,
+            "notes_each": world.note_count / stored_count,
+            "bytes_each": world.byte_count / stored_count,
             "bytes": world.byte_count,
             "events": world.event_count,
             "virtual_s": world.now,

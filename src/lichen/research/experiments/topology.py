@@ -92,7 +92,7 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     for name, kinds in NETS.items():
         rng = ArrayRng(seed, "topology", name)
         nets = kinds(plane, values, rng)
-        graph = next((one for one in nets if plane.length_each(one) <= paid), None)
+        graph = next((net for net in nets if plane.length_each(net) <= paid), None)
         if graph is not None:
             rows.append({"net": name, **_measure(graph, plane, values, rng)})
     if not rows:

@@ -22,12 +22,12 @@ def ring(peers: int, degree: int = 2) -> Graph:
         raise GraphError(
             f"a ring of {peers} peers needs an even degree below {peers}, not {degree}"
         )
-    places = np.arange(peers)
+    numbers = np.arange(peers)
     steps = range(1, degree // 2 + 1)
     return Graph(
         peers,
-        np.tile(places, degree // 2),
-        np.concatenate([np.empty(0, np.int64), *((places + step) % peers for step in steps)]),
+        np.tile(numbers, degree // 2),
+        np.concatenate([np.empty(0, np.int64), *((numbers + step) % peers for step in steps)]),
     )
 
 
@@ -60,11 +60,11 @@ def flood_tree(graph: Graph) -> Graph:
 
 def grid(side: int) -> Graph:
     """Return a square grid with open borders."""
-    places = np.arange(side * side).reshape(side, side)
+    numbers = np.arange(side * side).reshape(side, side)
     return Graph(
         side * side,
-        np.concatenate([places[:, :-1].ravel(), places[:-1].ravel()]),
-        np.concatenate([places[:, 1:].ravel(), places[1:].ravel()]),
+        np.concatenate([numbers[:, :-1].ravel(), numbers[:-1].ravel()]),
+        np.concatenate([numbers[:, 1:].ravel(), numbers[1:].ravel()]),
     )
 
 
@@ -100,29 +100,34 @@ def random_regular(peers: int, degree: int, rng: ArrayRng) -> Graph:
 def _swap_repeats(peers: int, first: Ints, second: Ints, rng: ArrayRng) -> None:
     """Fix the remaining repeats one by one, by swapping ends with another link."""
 
-    def key(one: int, other: int) -> int:
-        return min(one, other) * peers + max(one, other)
+    def key(peer: int, other: int) -> int:
+        return min(peer, other) * peers + max(peer, other)
 
     bad = np.flatnonzero(_repeats(peers, first, second)).tolist()
     if not bad:
         return
     pairs = list(zip(first.tolist(), second.tolist(), strict=True))
     is_bad = set(bad)
-    known = {key(*pair) for place, pair in enumerate(pairs) if place not in is_bad}
+    known = {key(*pair) for index, pair in enumerate(pairs) if index not in is_bad}
     while bad:
-        place = bad[-1]
+        index = bad[-1]
         other = int(rng.below(len(pairs), 1)[0])
         if other in is_bad:
             continue
-        (one, two) = pairs[place]
-        (three, four) = pairs[other]
-        made = {key(one, four), key(three, two)}
-        if one == four or three == two or len(made) < 2 or made & known:
+        (bad_first, bad_second) = pairs[index]
+        (other_first, other_second) = pairs[other]
+        new_keys = {key(bad_first, other_second), key(other_first, bad_second)}
+        if (
+            bad_first == other_second
+            or other_first == bad_second
+            or len(new_keys) < 2
+            or new_keys & known
+        ):
             continue
-        known -= {key(three, four)}
-        known |= made
-        pairs[place] = (one, four)
-        pairs[other] = (three, two)
+        known -= {key(other_first, other_second)}
+        known |= new_keys
+        pairs[index] = (bad_first, other_second)
+        pairs[other] = (other_first, bad_second)
         is_bad.remove(bad.pop())
     first[:], second[:] = zip(*pairs, strict=True)
 
@@ -194,8 +199,8 @@ def random_graph(peers: int, links: int, rng: ArrayRng) -> Graph:
         first = rng.below(peers, more + more // 8 + 8)
         second = rng.others(peers, first)
         keys = np.minimum(first, second) * peers + np.maximum(first, second)
-        _, places = np.unique(np.concatenate([pairs, keys]), return_index=True)
-        pairs = np.concatenate([pairs, keys])[np.sort(places)][:links]
+        _, first_indexes = np.unique(np.concatenate([pairs, keys]), return_index=True)
+        pairs = np.concatenate([pairs, keys])[np.sort(first_indexes)][:links]
     return Graph(peers, pairs // peers, pairs % peers)
 
 
@@ -246,8 +251,8 @@ class Plane:
         rows = -(-peers // columns)
         across, up = np.meshgrid(np.arange(-columns, columns + 1), np.arange(-rows, rows + 1))
         self._lengths = np.full(peers, np.inf)
-        places = (across + up * columns) % peers
-        np.minimum.at(self._lengths, places.ravel(), np.hypot(across, up).ravel())
+        offsets = (across + up * columns) % peers
+        np.minimum.at(self._lengths, offsets.ravel(), np.hypot(across, up).ravel())
 
     def distance(self, first: Ints, second: Ints) -> Floats:
         """Return how far apart peers are, in steps."""
@@ -266,8 +271,8 @@ class Plane:
             )
         ahead = np.arange(1, (self.peers + 1) // 2)
         steps = ahead[np.argsort(self._lengths[ahead], kind="stable")][: degree // 2]
-        places = np.tile(np.arange(self.peers), len(steps))
-        return Graph(self.peers, places, (places + np.repeat(steps, self.peers)) % self.peers)
+        numbers = np.tile(np.arange(self.peers), len(steps))
+        return Graph(self.peers, numbers, (numbers + np.repeat(steps, self.peers)) % self.peers)
 
     def near_and_far(self, degree: int, rewired: float, rng: ArrayRng) -> Graph:
         """Return a small world: the nearest, with a share of the links leading anywhere."""

@@ -16,8 +16,8 @@ _SOURCES_AT_ONCE = 512
 
 def hops_from(graph: Graph, sources: Ints) -> Floats:
     """Return the hops from each source to everybody; infinite where there is no way."""
-    found = csgraph.dijkstra(graph.matrix(), directed=True, indices=sources, unweighted=True)
-    return np.asarray(found, dtype=np.float64)
+    hops = csgraph.dijkstra(graph.matrix(), directed=True, indices=sources, unweighted=True)
+    return np.asarray(hops, dtype=np.float64)
 
 
 def mean_distance(graph: Graph) -> float:
@@ -97,14 +97,14 @@ def part_by_law(shares: Floats, attacked: float) -> float:
     """
     degrees = np.arange(len(shares))
     above = np.cumsum(shares[::-1])[::-1] - shares
-    kept = shares - np.clip(attacked - above, 0, shares)
-    weights = degrees * kept / (degrees * shares).sum()
+    remaining_shares = shares - np.clip(attacked - above, 0, shares)
+    weights = degrees * remaining_shares / (degrees * shares).sum()
     alone = 0.5
     before = 1.0
     while abs(alone - before) > 1e-12:
         before = alone
         alone = float(1 - weights.sum() + (weights[1:] * alone ** degrees[:-1]).sum())
-    return float(kept.sum() - (kept * alone**degrees).sum())
+    return float(remaining_shares.sum() - (remaining_shares * alone**degrees).sum())
 
 
 def delivery_rounds(
@@ -126,8 +126,8 @@ def delivery_rounds(
     turns = np.ones(len(senders))
     if uplink is not None:
         order = np.lexsort((rng.fractions(len(senders)), senders))
-        places = np.arange(len(senders)) - graph.starts[senders]
-        turns[order] = 1 + places // uplink
+        ranks = np.arange(len(senders)) - graph.starts[senders]
+        turns[order] = 1 + ranks // uplink
     if delays is not None:
         turns += delays
     turns[rng.flags(loss, len(turns))] = 0
@@ -152,15 +152,15 @@ def sends_each(graph: Graph) -> float:
 def infected(graph: Graph, sources: Ints, catching: float, rng: ArrayRng) -> float:
     """Return the share that a bad message infects, if each link passes it on with a probability."""
     loss = 1 - catching
-    found = [flood(graph, int(source), loss=loss, rng=rng).reached for source in sources]
-    return float(np.mean(found)) / graph.peers
+    reached_counts = [flood(graph, int(source), loss=loss, rng=rng).reached for source in sources]
+    return float(np.mean(reached_counts)) / graph.peers
 
 
 def reach_without(graph: Graph, is_gone: Flags, count: int, loss: float, rng: ArrayRng) -> float:
     """Return the share of the peers that are left which a flood of one of them reaches."""
     left = np.flatnonzero(~is_gone)
     sources = left[rng.below(len(left), count)]
-    found = [
+    reached_counts = [
         flood(graph, int(source), loss=loss, is_gone=is_gone, rng=rng).reached for source in sources
     ]
-    return float(np.mean(found)) / len(left)
+    return float(np.mean(reached_counts)) / len(left)

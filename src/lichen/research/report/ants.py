@@ -94,12 +94,12 @@ def _queues(run: Run, sheet: Sheet) -> None:
 def _losses(runs: Sequence[Run], sheet: Sheet) -> None:
     words = sheet.words
     _ = words.gettext
-    found = means(runs, "rule", "lost_alone", "lost_in_crowd")
+    losses = means(runs, "rule", "lost_alone", "lost_in_crowd")
     with sheet.chart(_("Packets lost, alone and in a crowd"), height_in=HEIGHT_IN) as axes:
-        for place, (rule, shares) in enumerate(found.items()):
-            places = np.arange(2) + 0.36 * place - 0.18
+        for index, (rule, shares) in enumerate(losses.items()):
+            positions = np.arange(2) + 0.36 * index - 0.18
             label = name_label(rule, words)
-            bars = axes.bar(places, shares, 0.33, color=RULE_COLOURS[rule], label=label)
+            bars = axes.bar(positions, shares, 0.33, color=RULE_COLOURS[rule], label=label)
             axes.bar_label(bars, [percent(share, words, 1) for share in shares], padding=3)
         axes.set_xticks([0, 1], ["1", str(runs[0].parameters["senders"])])
         axes.margins(y=0.15)

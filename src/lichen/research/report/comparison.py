@@ -27,12 +27,17 @@ MAIN_FIELDS = {
     "ants": ("lost_in_crowd", "queue"),
 }
 LOOKS = {
-    **{net: place for place, net in enumerate(NETS)},
+    **{net: index for index, net in enumerate(NETS)},
     **{rule: COLOURS.index(colour) for rule, colour in RULE_COLOURS.items()},
 }
-"""These keep the colour that they have in the other plots of the page."""
+"""The number to pass to ``look`` for each network and rule, so that it keeps the colour that it has
+in the other plots of the page.
+"""
 LINES_MAX = 10
-"""With more lines, each setting of the other parameters gets charts of its own."""
+"""The most lines in a chart.
+
+With more, each setting of the other parameters gets charts of its own.
+"""
 TICKS_MAX = 6
 LINEAR_SPAN_MAX = 30
 """An axis is logarithmic if its values differ by a larger factor."""
@@ -49,7 +54,9 @@ def comparisons(runs: Sequence[Run], words: Words) -> Iterator[tuple[str, Sheet]
     across = max(names, key=lambda name: len({run.parameters[name] for run in runs}))
     fields = MAIN_FIELDS[runs[0].experiment]
     parameter = next(
-        one for one in EXPERIMENTS[runs[0].experiment].parameters if one.name == across
+        candidate
+        for candidate in EXPERIMENTS[runs[0].experiment].parameters
+        if candidate.name == across
     )
     is_crowded = len(lines_of(runs, across, fields[0], words)) > LINES_MAX
     apart = [name for name in names if name != across] if is_crowded else []
@@ -81,17 +88,19 @@ def lines_of(runs: Sequence[Run], across: str, field: str, words: Words) -> dict
 def _plot(axes: Axes, lines: dict[str, Line], field: str, words: Words) -> None:
     values = sorted({value for line in lines.values() for value in line})
     are_names = isinstance(values[0], str)
-    places = [float(place if are_names else value) for place, value in enumerate(values)]
-    looks = {name_label(name, words): place for name, place in LOOKS.items()}
+    positions = [float(index if are_names else value) for index, value in enumerate(values)]
+    looks = {name_label(name, words): index for name, index in LOOKS.items()}
     heights: list[float] = []
-    for place, (label, line) in enumerate(lines.items()):
+    for index, (label, line) in enumerate(lines.items()):
         results = [np.array(line.get(value, [np.nan])) for value in values]
-        low, mean, high = np.array([(one.min(), one.mean(), one.max()) for one in results]).T
-        style = look(looks.get(label, place))
-        axes.plot(places, mean, ls="" if are_names else "-", label=label, **style)
-        axes.vlines(places, low, high, color=style["color"])
+        low, mean, high = np.array(
+            [(samples.min(), samples.mean(), samples.max()) for samples in results]
+        ).T
+        style = look(looks.get(label, index))
+        axes.plot(positions, mean, ls="" if are_names else "-", label=label, **style)
+        axes.vlines(positions, low, high, color=style["color"])
         heights += mean[np.isfinite(mean)].tolist()
-    if _is_wide(places):
+    if _is_wide(positions):
         axes.set_xscale("log")
     if field not in SHARES and _is_wide(heights):
         axes.set_yscale("log")
@@ -100,9 +109,9 @@ def _plot(axes: Axes, lines: dict[str, Line], field: str, words: Words) -> None:
     else:
         axes.axhline(0, linewidth=0)  # an axis that begins higher exaggerates differences
     if are_names:
-        axes.set_xticks(places, list(map(str, values)), rotation=20)
+        axes.set_xticks(positions, list(map(str, values)), rotation=20)
     elif len(values) <= TICKS_MAX:
-        axes.set_xticks(places, [f"{place:.10g}" for place in places])
+        axes.set_xticks(positions, [f"{position:.10g}" for position in positions])
 
 
 def _is_wide(values: Sequence[float]) -> bool:

@@ -55,8 +55,8 @@ def draw_mould(runs: Sequence[Run], sheet: Sheet) -> None:
         widths = np.maximum(growth.tubes[step], visible * (growth.tubes[step] > 0))
         tubes = _tubes(growth.mesh, widths, 8 if step <= SPREAD_STEPS else 36)
         sheet.panels.append(Panel(f"{number}. {_(stage)}", WIDTH, HEIGHT, _map(tubes, 12)))
-    kept = np.maximum(growth.tubes[-1], visible) * growth.is_kept
-    network = _map(_tubes(growth.mesh, kept, 22), 9)
+    final_widths = np.maximum(growth.tubes[-1], visible) * growth.is_kept
+    network = _map(_tubes(growth.mesh, final_widths, 22), 9)
     caption = _("The network that is left (seed {seed})").format(seed=run.seed)
     sheet.panels.append(Panel(f"5. {caption}", WIDTH, HEIGHT, network + _lettering()))
     sheet.has_main_panel = True

@@ -19,7 +19,7 @@ __all__ = ["PICTURES_MAX", "ROWS_MAX", "document", "figure", "report", "section"
 PICTURES_MAX = 24
 """Plots on the page. Nobody reads more, and the results file has the rest."""
 ROWS_MAX = 500
-"""Rows of figures on the page, for the same reason."""
+"""The most rows of figures on the page. The results file has the rest."""
 
 _STYLE = """
 html { color-scheme: light dark; background: #fdfcf8; color: #1b2622 }
@@ -101,10 +101,10 @@ def section(title: str, text: str, html: str) -> str:
 def _parameters(runs: Sequence[Run], words: Words) -> str:
     first = runs[0]
     items = []
-    for one in EXPERIMENTS[first.experiment].parameters:
-        values = ",".join(dict.fromkeys(str(run.parameters[one.name]) for run in runs))
-        option = f'<code dir="ltr">{one.flag} {escape(values)}</code>'
-        items.append(f"<li>{option} {escape(words.gettext(one.words))}</li>")
+    for parameter in EXPERIMENTS[first.experiment].parameters:
+        values = ",".join(dict.fromkeys(str(run.parameters[parameter.name]) for run in runs))
+        option = f'<code dir="ltr">{parameter.flag} {escape(values)}</code>'
+        items.append(f"<li>{option} {escape(words.gettext(parameter.words))}</li>")
     line = words.gettext("Experiment: {experiment}. Runs: {count}. Lichen {version}.").format(
         count=len(runs), experiment=first.experiment, version=first.version
     )

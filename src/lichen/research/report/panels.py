@@ -25,7 +25,7 @@ GOLD = "#c98a00"
 BLUE = "#3d8fd6"
 GREY = "#84908d"
 COLOURS = (BLUE, "#dd5f4b", "#35a06b", "#a06fd8", "#1fa3ad", "#d863a8", GREY, GOLD)
-"""They are legible on white and on ``NIGHT``."""
+"""The colours of series, which are legible on white and on ``NIGHT``."""
 MARKERS = "osD^vPX"
 NIGHT = "#0c171c"
 PALE = "#eef0e6"

@@ -88,12 +88,14 @@ def _lines(axes: Axes, chart: Chart) -> None:
 
 def _bars(axes: Axes, chart: Chart) -> None:
     height = 0.8 / len(chart.series)
-    places = range(len(chart.x))
+    positions = range(len(chart.x))
     for rank, (name, values) in enumerate(chart.series.items()):
-        shifted = [each + rank * height for each in places]
+        shifted = [position + rank * height for position in positions]
         bars = axes.barh(shifted, values, height, label=chart.label(name))
-        axes.bar_label(bars, [f"{round(each, 1):,g}" for each in values], padding=3, fontsize=8)
-    axes.set_yticks([each + 0.4 - height / 2 for each in places], list(map(str, chart.x)))
+        axes.bar_label(bars, [f"{round(value, 1):,g}" for value in values], padding=3, fontsize=8)
+    axes.set_yticks(
+        [position + 0.4 - height / 2 for position in positions], list(map(str, chart.x))
+    )
     axes.set(xlabel=chart.y_label, ylabel=chart.x_label)
     axes.set_xscale("symlog" if chart.is_logarithmic else "linear")  # a bar may be 0
     axes.margins(x=0.08)
@@ -111,8 +113,8 @@ def _svg(plot: Callable[[Figure], None]) -> str:
 
 
 def _scatter(axes: Axes, points: dict[str, list[float]], words: Words) -> None:
-    for place, (name, point) in enumerate(points.items()):
-        axes.plot(*point, ls="", ms=8, label=name_label(name, words), **look(place))
+    for index, (name, point) in enumerate(points.items()):
+        axes.plot(*point, ls="", ms=8, label=name_label(name, words), **look(index))
     axes.margins(0.1)
 
 
@@ -124,8 +126,8 @@ def _topology(runs: Sequence[Run], sheet: Sheet) -> None:
     _ = sheet.words.gettext
     with sheet.chart(_("Top left is fast and robust"), "rounds_p90", "robustness") as axes:
         _networks(axes, runs, "robustness", sheet.words)
-        found = means(runs, "net", "rounds_p90", "robustness")
-        front = pareto_front({name: row for name, row in found.items() if row[0] == row[0]})
+        means_by_net = means(runs, "net", "rounds_p90", "robustness")
+        front = pareto_front({name: row for name, row in means_by_net.items() if row[0] == row[0]})
         axes.plot(*zip(*front.values(), strict=True), ":", color=GREY, zorder=1)
         axes.set_ylim(0, 1.05)
     with sheet.chart(_("Bottom left is fast and cheap"), "rounds_p90", "length_each") as axes:
@@ -139,8 +141,8 @@ def _topology(runs: Sequence[Run], sheet: Sheet) -> None:
 
 
 def _networks(axes: Axes, runs: Sequence[Run], field: str, words: Words) -> None:
-    found = means(runs, "net", "rounds_p90", "rounds_p90_quiet", field)
-    for name, (noisy, quiet, height) in found.items():
+    means_by_net = means(runs, "net", "rounds_p90", "rounds_p90_quiet", field)
+    for name, (noisy, quiet, height) in means_by_net.items():
         style = look(list(NETS).index(name))
         axes.plot([quiet, noisy], [height, height], ms=8, lw=1, fillstyle="none", **style)
         axes.plot(noisy, height, ms=8, ls="", label=name_label(name, words), **style)
@@ -156,14 +158,14 @@ def _degree(runs: Sequence[Run], sheet: Sheet) -> None:
 
 
 def _by_degree(axes: Axes, runs: Sequence[Run], fields: Sequence[str], words: Words) -> None:
-    found = means(runs, "degree", *fields)
-    degrees = [int(degree) for degree in found]
-    for place, field in enumerate(fields):
-        heights = [row[place] for row in found.values()]
-        axes.plot(degrees, heights, label=field_label(field, words), **look(place))
+    means_by_degree = means(runs, "degree", *fields)
+    degrees = [int(degree) for degree in means_by_degree]
+    for column, field in enumerate(fields):
+        heights = [row[column] for row in means_by_degree.values()]
+        axes.plot(degrees, heights, label=field_label(field, words), **look(column))
     axes.set_xlim(0.9 * degrees[0], 1.1 * degrees[-1])
     axes.set_xscale("log")
-    axes.set_xticks(degrees, list(found))
+    axes.set_xticks(degrees, list(means_by_degree))
 
 
 def _election(runs: Sequence[Run], sheet: Sheet) -> None:
@@ -173,15 +175,15 @@ def _election(runs: Sequence[Run], sheet: Sheet) -> None:
         axes.set(xscale="log", yscale="log")
     fields = ("conflicts", "undecided")
     faults = means(runs, "way", *fields)
-    places = range(len(faults))
+    positions = range(len(faults))
     with sheet.chart(words.gettext("Behaviour under loss and silence")) as axes:
         for part, field in enumerate(fields):
             sizes = [row[part] for row in faults.values()]
-            shifted = [place + 0.4 * part for place in places]
+            shifted = [position + 0.4 * part for position in positions]
             bars = axes.barh(shifted, sizes, 0.4, label=field_label(field, words))
             axes.bar_label(bars, fmt="%.4g", padding=3)
-        names = [name_label(way, words) for way in faults]
-        axes.set_yticks([place + 0.2 for place in places], names)
+        names = [name_label(method, words) for method in faults]
+        axes.set_yticks([position + 0.2 for position in positions], names)
         axes.set_xlim(0, 1.2 * max(1.0, *(max(row) for row in faults.values())))
 
 

@@ -65,15 +65,15 @@ class _Canvas:
     def panel(self, panel: Panel, x: float, y: float, width: float) -> float:
         y = self.text(panel.caption, x, y, width, 17) + 10
         height = width * panel.height / panel.width
-        place = f'x="{x:.0f}" y="{y:.0f}" width="{width:.1f}" height="{height:.1f}"'
-        self.elements.append(panel.svg(place))
+        attributes = f'x="{x:.0f}" y="{y:.0f}" width="{width:.1f}" height="{height:.1f}"'
+        self.elements.append(panel.svg(attributes))
         return y + height + GAP / 2
 
     def pairs(self, panels: Sequence[Panel], y: float, width: float) -> float:
-        each = (width - GAP) / 2
+        panel_width = (width - GAP) / 2
         for first in range(0, len(panels), 2):
             y = max(
-                self.panel(panel, MARGIN + column * (each + GAP), y, each)
+                self.panel(panel, MARGIN + column * (panel_width + GAP), y, panel_width)
                 for column, panel in enumerate(panels[first : first + 2])
             )
         return y

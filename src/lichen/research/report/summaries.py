@@ -43,11 +43,13 @@ def number(value: object) -> float:
 def _slime(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
     fields = ("grown_km", "kept_km", "length_ratio", "journey_ratio", "fault_tolerance")
-    ((towns, (grown, kept, length, journey, tolerance)),) = means(runs, "towns", *fields).items()
+    ((towns, (grown_km, kept_km, length, journey, tolerance)),) = means(
+        runs, "towns", *fields
+    ).items()
     growth = _(
         "The mould grew {grown} km of tubes between {towns} towns, and kept the {kept} km that "
         "carried the most food."
-    ).format(grown=words.number(round(grown)), towns=towns, kept=words.number(round(kept)))
+    ).format(grown=words.number(round(grown_km)), towns=towns, kept=words.number(round(kept_km)))
     if not all(run.results[0]["is_connected"] for run in runs):
         return growth + " " + _("Some towns were cut off. Try a larger --flow or more --points.")
     network = _(
@@ -63,9 +65,9 @@ def _slime(runs: Sequence[Run], words: Words) -> str:
 
 
 def _ants(runs: Sequence[Run], words: Words) -> str:
-    found = means(runs, "rule", "utilisation", "queue", "lost_in_crowd")
+    means_by_rule = means(runs, "rule", "utilisation", "queue", "lost_in_crowd")
     figures = {}
-    for rule, (used, queue, lost) in found.items():
+    for rule, (used, queue, lost) in means_by_rule.items():
         figures[f"{rule.lower()}_used"] = percent(used, words)
         figures[f"{rule.lower()}_queue"] = words.number(round(queue, 1))
         figures[f"{rule.lower()}_lost"] = percent(lost, words, 1)
@@ -79,8 +81,8 @@ def _ants(runs: Sequence[Run], words: Words) -> str:
 
 def _topology(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
-    found = means(runs, "net", "rounds_p90", "robustness", "length_each")
-    came = {name: row for name, row in found.items() if row[0] == row[0]}
+    means_by_net = means(runs, "net", "rounds_p90", "robustness", "length_each")
+    came = {name: row for name, row in means_by_net.items() if row[0] == row[0]}
     best = [
         _("{net} ({rounds} rounds, robustness {robustness})").format(
             net=name_label(name, words),
@@ -89,8 +91,8 @@ def _topology(runs: Sequence[Run], words: Words) -> str:
         )
         for name, row in pareto_front(came).items()
     ]
-    late = [name_label(name, words) for name in found if name not in came]
-    missing = [name_label(name, words) for name in NETS if name not in found]
+    late = [name_label(name, words) for name in means_by_net if name not in came]
+    missing = [name_label(name, words) for name in NETS if name not in means_by_net]
     lists = {
         _("Best in speed, in robustness or in a mix of both: {nets}."): best,
         _("The news never reaches 90 % of the peers in: {nets}."): late,
@@ -126,8 +128,8 @@ def pareto_front(came: dict[str, list[float]]) -> dict[str, list[float]]:
 
 
 def _degree(runs: Sequence[Run], words: Words) -> str:
-    found = means(runs, "degree", "score", "rounds_p99", "infected")
-    scored = {links: row for links, row in found.items() if not isnan(row[0])}
+    means_by_degree = means(runs, "degree", "score", "rounds_p99", "infected")
+    scored = {links: row for links, row in means_by_degree.items() if not isnan(row[0])}
     if not scored:
         return words.gettext("With no number of links does the news reach 99 % of the peers.")
     best = min(scored, key=lambda links: scored[links][0])
@@ -145,17 +147,17 @@ def _degree(runs: Sequence[Run], words: Words) -> str:
 def _election(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
     names = ("messages_each", "bits_each", "rounds", "conflicts", "undecided", "without_leader")
-    found = means(runs, "way", *names)
-    least = min(found, key=lambda way: found[way][1])
-    most = max(found, key=lambda way: found[way][1])
+    means_by_method = means(runs, "way", *names)
+    least = min(means_by_method, key=lambda method: means_by_method[method][1])
+    most = max(means_by_method, key=lambda method: means_by_method[method][1])
     faults = [
         _(
             "{way}: {conflicts} pairs of adjacent leaders, {undecided} peers undecided, {without} "
             "without a leader"
         ).format(
-            way=name_label(way, words), **_figures(row[3:], "conflicts", "undecided", "without")
+            way=name_label(method, words), **_figures(row[3:], "conflicts", "undecided", "without")
         )
-        for way, row in found.items()
+        for method, row in means_by_method.items()
         if any(row[3:])
     ]
     values = runs[0].parameters
@@ -171,15 +173,17 @@ def _election(runs: Sequence[Run], words: Words) -> str:
         silent=_percent(number(values["silent"])),
         faults="; ".join(faults),
     )
-    return f"{_costs(found, (least, most), words)} {world}"
+    return f"{_costs(means_by_method, (least, most), words)} {world}"
 
 
 def _broadcast(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
-    found = means(runs, "way", "messages_each", "bits_each", "rounds_all", "reach")
+    means_by_method = means(runs, "way", "messages_each", "bits_each", "rounds_all", "reach")
     reach = [
-        _("{way} reaches {share} %").format(way=name_label(way, words), share=f"{100 * row[3]:.1f}")
-        for way, row in found.items()
+        _("{way} reaches {share} %").format(
+            way=name_label(method, words), share=f"{100 * row[3]:.1f}"
+        )
+        for method, row in means_by_method.items()
     ]
     values = runs[0].parameters
     world = _("With {lost} of messages lost and {gone} of peers gone: {reach} of those left.")
@@ -188,7 +192,7 @@ def _broadcast(runs: Sequence[Run], words: Words) -> str:
         gone=_percent(number(values["gone"])),
         reach=_list(reach, words),
     )
-    return f"{_costs(found, found, words)} {text}"
+    return f"{_costs(means_by_method, means_by_method, words)} {text}"
 
 
 def _gossip(runs: Sequence[Run], words: Words) -> str:
@@ -210,13 +214,14 @@ def _mean(runs: Sequence[Run], column: str) -> float:
     return sum(number(run.results[0][column]) for run in runs) / len(runs)
 
 
-def _costs(found: dict[str, list[float]], ways: Iterable[str], words: Words) -> str:
-    each = words.gettext("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds")
+def _costs(means_by_method: dict[str, list[float]], methods: Iterable[str], words: Words) -> str:
+    template = words.gettext("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds")
     costs = (
-        each.format(
-            way=name_label(way, words), **_figures(found[way], "messages", "bits", "rounds")
+        template.format(
+            way=name_label(method, words),
+            **_figures(means_by_method[method], "messages", "bits", "rounds"),
         )
-        for way in ways
+        for method in methods
     )
     return words.gettext("Cost: {ways}.").format(ways="; ".join(costs))
 

@@ -47,23 +47,25 @@ def _measured(curve: Floats, slots: int) -> Iterator[tuple[int, float, float]]:
 
 
 def _open_loop(effort: Effort) -> dict[str, float]:
-    found: dict[str, float] = {}
+    measured: dict[str, float] = {}
     for cost in LINKS:
         rng = effort.rng("open loop", str(cost))
         slots = round(10 / cost)
         runs = effort.runs(RUNS, 50)
-        each = np.repeat(RETURNS, slots)
-        means = each[:, None] * np.ones((1, runs))
+        mean_returns = np.repeat(RETURNS, slots)
+        means = mean_returns[:, None] * np.ones((1, runs))
         curve = rates(rng.poisson(means), cost, cost, FLOOR, rng).mean(axis=1)
         for change, response, plateau in _measured(curve, slots):
             where = f"q = {cost:g}, change {change}"
-            found[f"90 % response, {where}"] = response
-            found[f"plateau, {where}"] = plateau
-        for change, response, plateau in _measured(expected_rates(each, cost, FLOOR), slots):
+            measured[f"90 % response, {where}"] = response
+            measured[f"plateau, {where}"] = plateau
+        for change, response, plateau in _measured(
+            expected_rates(mean_returns, cost, FLOOR), slots
+        ):
             where = f"q = {cost:g}, change {change}"
-            found[f"90 % response by law, {where}"] = response
-            found[f"plateau by law, {where}"] = plateau
-    return found
+            measured[f"90 % response by law, {where}"] = response
+            measured[f"plateau by law, {where}"] = plateau
+    return measured
 
 
 def _open_figures() -> Iterator[Figure]:
@@ -167,24 +169,26 @@ def _one_flow(
 
 
 def _closed_loop(effort: Effort) -> dict[str, float]:
-    found: dict[str, float] = {}
+    measured: dict[str, float] = {}
     for rule, buffer in CLOSED:
         values, changes = _one_flow(effort, CongestionControl(rule), buffer, CLOSED_RUNS)
         for name, value in zip(CLOSED_NAMES, (*values, changes[0]), strict=True):
-            found[f"{name}, {rule}, buffer {buffer}"] = value
+            measured[f"{name}, {rule}, buffer {buffer}"] = value
         if (rule, buffer) == (Rule.COLONY, 50):
-            found |= {
+            measured |= {
                 "round trips from cold to 90 %": changes[0] / ROUND_TRIP_S,
                 "round trips down to 90 %": changes[1] / ROUND_TRIP_S,
                 "round trips up to 90 %": changes[2] / ROUND_TRIP_S,
             }
     for name in ("mean queue", "loss in %"):
-        ours, windows = (found[f"{name}, {rule}, buffer 50"] for rule in (Rule.COLONY, Rule.WINDOW))
-        found[f"{name}, colony against AIMD"] = ours / windows
+        ours, windows = (
+            measured[f"{name}, {rule}, buffer 50"] for rule in (Rule.COLONY, Rule.WINDOW)
+        )
+        measured[f"{name}, colony against AIMD"] = ours / windows
     for gain in RAW:
         values, _changes = _one_flow(effort, CongestionControl(Rule.RAW, gain), 50, CLOSED_RUNS)
-        found[f"loss in %, raw rule, gain {gain:g}"] = values[1]
-    return found
+        measured[f"loss in %, raw rule, gain {gain:g}"] = values[1]
+    return measured
 
 
 def _closed_figures() -> Iterator[Figure]:
@@ -250,14 +254,14 @@ def _shared_link(effort: Effort, rule: Rule, flows: int) -> tuple[float, float, 
 
 
 def _fair(effort: Effort) -> dict[str, float]:
-    found: dict[str, float] = {}
+    measured: dict[str, float] = {}
     for flows in FLOWS:
         short, long, loss = _shared_link(effort, Rule.COLONY, flows)
-        found |= {f"Jain's index, {flows} flows": short}
-        found |= {f"Jain's index over 100 s, {flows} flows": long}
-        found |= {f"loss in %, colony, {flows} flows": loss}
-        found |= {f"loss in %, AIMD, {flows} flows": _shared_link(effort, Rule.WINDOW, flows)[2]}
-    return found
+        measured |= {f"Jain's index, {flows} flows": short}
+        measured |= {f"Jain's index over 100 s, {flows} flows": long}
+        measured |= {f"loss in %, colony, {flows} flows": loss}
+        measured |= {f"loss in %, AIMD, {flows} flows": _shared_link(effort, Rule.WINDOW, flows)[2]}
+    return measured
 
 
 FAIRNESS_WHY = {

@@ -49,7 +49,7 @@ ELECTION_TERMS = {
 
 
 def _elections(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for kind, row in ELECTIONS.items():
         ratio_before = 0.0
         for peers in row:
@@ -60,11 +60,11 @@ def _elections(effort: Effort) -> dict[str, float]:
             swept = [elect(graph, Schedule.SWEEP, rng).rounds for graph in graphs]
             rounds = [election.rounds for election in fed]
             where = f"{kind}, n = {peers}"
-            found[f"rounds, {where}"] = float(np.mean(rounds))
-            found[f"p99 of rounds, {where}"] = float(np.quantile(rounds, 0.99))
-            found[f"beeps, {where}"] = float(np.mean([e.beeps for e in fed])) / peers
-            found[f"rounds of the sweep, {where}"] = float(np.mean(swept))
-            found[f"faults, {where}"] = float(
+            measured[f"rounds, {where}"] = float(np.mean(rounds))
+            measured[f"p99 of rounds, {where}"] = float(np.quantile(rounds, 0.99))
+            measured[f"beeps, {where}"] = float(np.mean([e.beeps for e in fed])) / peers
+            measured[f"rounds of the sweep, {where}"] = float(np.mean(swept))
+            measured[f"faults, {where}"] = float(
                 sum(
                     conflicts(graph, election.members) + uncovered(graph, election.members)
                     for graph, election in zip(graphs, fed, strict=True)
@@ -72,9 +72,9 @@ def _elections(effort: Effort) -> dict[str, float]:
             )
             ratio = float(np.mean(swept) / np.mean(rounds))
             if ratio_before:
-                found[f"sweep/feedback grows, {where}"] = ratio / ratio_before
+                measured[f"sweep/feedback grows, {where}"] = ratio / ratio_before
             ratio_before = ratio
-    return found
+    return measured
 
 
 def _election_figures() -> Iterator[Figure]:
@@ -122,7 +122,7 @@ DRIFT_NETS = {
 
 
 def _drifts(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for where, (kind, peers) in DRIFT_NETS.items():
         rng = effort.rng("drift", kind, peers)
         slots = []
@@ -131,17 +131,17 @@ def _drifts(effort: Effort) -> dict[str, float]:
         forgetful = 0
         for _run in range(effort.runs(DRIFT_GRAPHS)):
             graph = KINDS[kind](peers, rng)
-            made = elect_adrift(graph, DRIFT, rng)
-            slots.append(made.slots)
-            beeps.append(made.beeps / peers)
-            faults += conflicts(graph, made.is_member) + uncovered(graph, made.is_member)
+            election = elect_adrift(graph, DRIFT, rng)
+            slots.append(election.slots)
+            beeps.append(election.beeps / peers)
+            faults += conflicts(graph, election.is_member) + uncovered(graph, election.is_member)
             deaf = elect_adrift(graph, DRIFT, rng, is_late_kept=False)
             forgetful += conflicts(graph, deaf.is_member)
-        found[f"faults, {where}"] = float(faults)
-        found[f"slots, {where}"] = float(np.mean(slots))
-        found[f"beeps, {where}"] = float(np.mean(beeps))
-        found[f"adjacent leaders if late beeps are forgotten, {where}"] = float(forgetful)
-    return found
+        measured[f"faults, {where}"] = float(faults)
+        measured[f"slots, {where}"] = float(np.mean(slots))
+        measured[f"beeps, {where}"] = float(np.mean(beeps))
+        measured[f"adjacent leaders if late beeps are forgotten, {where}"] = float(forgetful)
+    return measured
 
 
 DRIFTING = Table(
@@ -184,9 +184,9 @@ def _losses(effort: Effort) -> dict[str, float]:
     left = 0
     for _run in range(effort.runs(LOSS_RUNS)):
         graph = random_graph(LOSS_PEERS, 4 * LOSS_PEERS, rng)
-        made = elect(graph, Schedule.FEEDBACK, rng, loss=0.05, announcements=3)
-        shares.append(conflicts(graph, made.members) / LOSS_PEERS)
-        joined_at = np.array(made.joined_at)
+        election = elect(graph, Schedule.FEEDBACK, rng, loss=0.05, announcements=3)
+        shares.append(conflicts(graph, election.members) / LOSS_PEERS)
+        joined_at = np.array(election.joined_at)
         took, members = heal(graph, joined_at, rng, loss=0.05, epochs_max=20)
         epochs.append(took)
         left += conflicts(graph, members)
@@ -220,8 +220,8 @@ LOST_BEEPS = Table(
 def _many(effort: Effort) -> dict[str, float]:
     rng = effort.rng("a hundred thousand")
     graph = random_graph(100_000, 400_000, rng)
-    made = elect(graph, Schedule.FEEDBACK, rng)
-    return {"rounds": made.rounds, "beeps a peer": made.beeps / graph.peers}
+    election = elect(graph, Schedule.FEEDBACK, rng)
+    return {"rounds": election.rounds, "beeps a peer": election.beeps / graph.peers}
 
 
 HUNDRED_THOUSAND = Table(
@@ -239,16 +239,16 @@ STOPS: dict[float, float] = {0: 0.75, 0.5: 0, 1: 0, 2: 0, 5: 0}
 
 
 def _deadlocks(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for stop in STOPS:
         runs = effort.runs(DEADLOCK_RUNS, 20)
         rng = effort.rng("deadlock", str(stop))
         counts = committed_at(Swarm((1.0, 1.0), stop), 60, runs, rng)
         most = counts.max(axis=1) / SCOUTS
-        found[f"deadlocks, sigma = {stop:g}"] = float((most <= 0.6).mean())
+        measured[f"deadlocks, sigma = {stop:g}"] = float((most <= 0.6).mean())
         if stop:
-            found[f"the winner's share, sigma = {stop:g}"] = float(most.mean())
-    return found
+            measured[f"the winner's share, sigma = {stop:g}"] = float(most.mean())
+    return measured
 
 
 def _deadlock_figures() -> Iterator[Figure]:
@@ -292,15 +292,15 @@ def _quorums(effort: Effort) -> dict[str, float]:
     times, sites = first_quorums(Swarm((1.0, 0.9), 1.0), list(QUORUMS), 200, runs, rng)
     accuracy = (sites == 0).mean(axis=0)
     took = np.nanmean(times, axis=0)
-    found = {}
-    for place, quorum in enumerate(QUORUMS):
-        found[f"accuracy, Q = {quorum}"] = float(accuracy[place])
-        found[f"time, Q = {quorum}"] = float(took[place])
+    measured = {}
+    for index, quorum in enumerate(QUORUMS):
+        measured[f"accuracy, Q = {quorum}"] = float(accuracy[index])
+        measured[f"time, Q = {quorum}"] = float(took[index])
     known = list(QUORUMS)
     gain = accuracy[known.index(60)] - accuracy[known.index(10)]
-    found["accuracy(60) - accuracy(10)"] = float(gain)
-    found["least step of the time"] = float(np.diff(took).min())
-    return found
+    measured["accuracy(60) - accuracy(10)"] = float(gain)
+    measured["least step of the time"] = float(np.diff(took).min())
+    return measured
 
 
 QUORUM = Table(
@@ -382,12 +382,12 @@ def _at_least(least: int, of: int, probability: float) -> float:
 
 
 def _flags(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for of, least, false, true in FLAGS:
         where = f"{least} of {of}, e = {false:g}, h = {true:g}"
-        found[f"wrongly hidden, {where}"] = _at_least(least, of, false)
-        found[f"spammer hidden, {where}"] = _at_least(least, of, true)
-    return found
+        measured[f"wrongly hidden, {where}"] = _at_least(least, of, false)
+        measured[f"spammer hidden, {where}"] = _at_least(least, of, true)
+    return measured
 
 
 def _flag_figures() -> Iterator[Figure]:

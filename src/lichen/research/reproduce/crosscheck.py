@@ -30,7 +30,10 @@ from lichen.words import N_
 PEERS = 200
 GRAPHS = 3
 WARM_MESSAGES = 25
-"""Until then sources still change for the better."""
+"""Messages published before anything is measured.
+
+Until then sources still change for the better.
+"""
 MESSAGES = 10
 PAUSE_S = 5.0
 INGEST_S = 0.002
@@ -179,7 +182,7 @@ def _table(
     note: str = "",
 ) -> Table:
     def measure(effort: Effort) -> dict[str, float]:
-        found: dict[str, float] = {}
+        measured: dict[str, float] = {}
         for shape, make in SHAPES.items():
             worlds = []
             arrays = []
@@ -194,10 +197,10 @@ def _table(
                 world, array = (
                     float(np.mean([cost[figure] for cost in costs])) for costs in (worlds, arrays)
                 )
-                found[f"{shape}, {figure}, world"] = world
-                found[f"{shape}, {figure}, arrays"] = array
-                found[f"{shape}, {figure}, arrays / world"] = array / world
-        return found
+                measured[f"{shape}, {figure}, world"] = world
+                measured[f"{shape}, {figure}, arrays"] = array
+                measured[f"{shape}, {figure}, arrays / world"] = array / world
+        return measured
 
     return Table(
         name=f"crosscheck/{name}",

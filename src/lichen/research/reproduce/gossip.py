@@ -48,11 +48,11 @@ ROUNDS_RUNS_LARGE = 40
 
 def _rounds(effort: Effort) -> dict[str, float]:
     means = {}
-    for peers, way in product(ROUNDS, Way):
+    for peers, direction in product(ROUNDS, Way):
         runs = effort.runs(ROUNDS_RUNS if peers < 100_000 else ROUNDS_RUNS_LARGE)
-        rng = effort.rng("rounds", peers, way)
-        means[f"{way}, n = {peers}"] = float(
-            np.mean([rounds_to_all(way, peers, rng) for _run in range(runs)])
+        rng = effort.rng("rounds", peers, direction)
+        means[f"{direction}, n = {peers}"] = float(
+            np.mean([rounds_to_all(direction, peers, rng) for _run in range(runs)])
         )
     return means
 
@@ -66,13 +66,13 @@ ROUNDS_TABLE = Table(
     gate="mean within 0.3 rounds of what was computed before",
     figures=tuple(
         Figure(
-            f"{way}, n = {peers}",
-            before=before[place],
+            f"{direction}, n = {peers}",
+            before=before[index],
             gate=within(0.3),
-            why=ROUNDS_WHY.get((way, peers), ""),
+            why=ROUNDS_WHY.get((direction, peers), ""),
         )
         for peers, before in ROUNDS.items()
-        for place, way in enumerate(Way)
+        for index, direction in enumerate(Way)
     ),
     measure=_rounds,
     note=N_(
@@ -89,15 +89,15 @@ def _rumours(
     spread: Spread, runs: dict[int, int], *, has_last: bool = False
 ) -> Callable[[Effort], dict[str, float]]:
     def measure(effort: Effort) -> dict[str, float]:
-        found = {}
+        measured = {}
         for k, count in runs.items():
             rng = effort.rng("demers", spread.__name__, k)
             rumour = spread(1000, k, effort.runs(count), rng)
-            found[f"residue s, k = {k}"] = rumour.residue
-            found[f"traffic m, k = {k}"] = rumour.traffic
+            measured[f"residue s, k = {k}"] = rumour.residue
+            measured[f"traffic m, k = {k}"] = rumour.traffic
             if has_last:
-                found[f"t_last, k = {k}"] = rumour.cycles_last
-        return found
+                measured[f"t_last, k = {k}"] = rumour.cycles_last
+        return measured
 
     return measure
 
@@ -210,7 +210,7 @@ def _connected(links_each: float, rng: ArrayRng) -> Graph:
 
 
 def _ssb_flood(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for links_each in SSB:
         rng = effort.rng("ssb flood", links_each)
         hops = []
@@ -222,10 +222,10 @@ def _ssb_flood(effort: Effort) -> dict[str, float]:
             hops.append(result.hops_last)
             costs.append(result.sends / (SSB_PEERS - 1))
             errors += abs(result.sends - (2 * graph.links - (SSB_PEERS - 1)))
-        found[f"hops, K = {links_each}"] = float(np.mean(hops))
-        found[f"inefficiency, K = {links_each}"] = float(np.mean(costs))
-        found[f"sends - (2E - (n-1)), K = {links_each}"] = float(errors)
-    return found
+        measured[f"hops, K = {links_each}"] = float(np.mean(hops))
+        measured[f"inefficiency, K = {links_each}"] = float(np.mean(costs))
+        measured[f"sends - (2E - (n-1)), K = {links_each}"] = float(errors)
+    return measured
 
 
 def _ssb_figures() -> Iterator[Figure]:
@@ -263,7 +263,7 @@ SSB_LINKS_RUNS = 200
 
 
 def _ssb_connectivity(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for links_each, (probability, _hops) in SSB_LINKS.items():
         rng = effort.rng("ssb connectivity", str(links_each))
         graphs = [
@@ -272,10 +272,10 @@ def _ssb_connectivity(effort: Effort) -> dict[str, float]:
         ]
         whole = [graph for graph in graphs if largest_component(graph) == SSB_PEERS]
         if probability is not None:
-            found[f"P(connected), {links_each:g} links"] = len(whole) / len(graphs)
+            measured[f"P(connected), {links_each:g} links"] = len(whole) / len(graphs)
         hops = [flood(graph, 0).hops_last for graph in whole]
-        found[f"eccentricity, {links_each:g} links"] = float(np.mean(hops)) if hops else math.nan
-    return found
+        measured[f"eccentricity, {links_each:g} links"] = float(np.mean(hops)) if hops else math.nan
+    return measured
 
 
 def _connectivity_figures() -> Iterator[Figure]:
@@ -311,7 +311,7 @@ TREE_SOURCES = 40
 
 
 def _trees(effort: Effort) -> dict[str, float]:
-    found: dict[str, float] = {}
+    measured: dict[str, float] = {}
     for peers in TREES:
         rng = effort.rng("trees", peers)
         columns: list[tuple[float, ...]] = []
@@ -326,8 +326,8 @@ def _trees(effort: Effort) -> dict[str, float]:
             )
         names = ("flood RMR", "flood LDH", "tree RMR", "tree LDH, root", "tree LDH, others")
         for name, values in zip(names, zip(*columns, strict=True), strict=True):
-            found[f"{name}, n = {peers}"] = float(np.mean(values))
-    return found
+            measured[f"{name}, n = {peers}"] = float(np.mean(values))
+    return measured
 
 
 TREES_TABLE = Table(

@@ -15,7 +15,7 @@ _SLOW = (
     "beeps/feedback",
     "small_world/watts-strogatz",
 )
-"""These begin first, so that no core waits for them at the end."""
+"""The slow tables. They begin first, so that no core waits for them at the end."""
 
 
 def _compute(effort: Effort, name: str) -> list[Row]:

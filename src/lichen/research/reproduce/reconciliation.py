@@ -19,7 +19,7 @@ CASES: dict[str, tuple[float, RateControl | None]] = {
 
 
 def _flow(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for name, (wanted, control) in CASES.items():
         rng = effort.rng("scuttlebutt", name)
         want = np.full(PARTICIPANTS, wanted)
@@ -27,11 +27,11 @@ def _flow(effort: Effort) -> dict[str, float]:
         middle, end = (
             float(part.max()) for part in (done.staleness[100:200], done.staleness[200:])
         )
-        found[f"max staleness in the last 100 s, {name}"] = end
-        found[f"last 100 s against the 100 s before, {name}"] = end / middle
-        found[f"Jain's index of the rates, {name}"] = fairness(done.rates)
-        found[f"updates a second each, {name}"] = float(done.rates.mean())
-    return found
+        measured[f"max staleness in the last 100 s, {name}"] = end
+        measured[f"last 100 s against the 100 s before, {name}"] = end / middle
+        measured[f"Jain's index of the rates, {name}"] = fairness(done.rates)
+        measured[f"updates a second each, {name}"] = float(done.rates.mean())
+    return measured
 
 
 SCUTTLEBUTT_FLOW = Table(

@@ -43,15 +43,15 @@ def _means(moulds: list[Mould]) -> tuple[float, float, float]:
 
 
 def _tokyo(effort: Effort) -> dict[str, float]:
-    found = {}
-    for name, places, words in (("tero", _strewn, ""), ("tero even", _even, ", even mesh")):
+    measured = {}
+    for name, places, suffix in (("tero", _strewn, ""), ("tero even", _even, ", even mesh")):
         moulds = _moulds(effort, SEEDS, 3.65, name, places)
-        found[f"connected{words}"] = float(np.mean([mould.is_connected for mould in moulds]))
+        measured[f"connected{suffix}"] = float(np.mean([mould.is_connected for mould in moulds]))
         whole = float(np.mean([mould.share_whole for mould in moulds]))
-        found[f"connected in 8 pictures each{words}"] = whole
+        measured[f"connected in 8 pictures each{suffix}"] = whole
         cost, distance, tolerance = _means(moulds)
-        found |= {f"TL/MST{words}": cost, f"MD/MST{words}": distance, f"FT{words}": tolerance}
-    return found
+        measured |= {f"TL/MST{suffix}": cost, f"MD/MST{suffix}": distance, f"FT{suffix}": tolerance}
+    return measured
 
 
 TERO = Table(
@@ -97,12 +97,12 @@ FLOW_MESHES = 4
 
 
 def _flows(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for flow in FLOWS:
         moulds = _moulds(effort, FLOW_MESHES, flow, f"tero flow {flow:g}", _even)
         for name, value in zip(("TL/MST", "MD/MST", "FT"), _means(moulds), strict=True):
-            found[f"{name}, I0 = {flow:g}"] = value
-    return found
+            measured[f"{name}, I0 = {flow:g}"] = value
+    return measured
 
 
 TERO_FLOW = Table(
@@ -129,7 +129,7 @@ def _shortest(effort: Effort) -> dict[str, float]:
     rng = effort.rng("shortest path")
     mazes = [maze(MAZE_NODES, 150, rng) for _maze in range(effort.runs(MAZES))]
     is_solved = solve(mazes, MAZE_NODES, 0.1, 2000)
-    clear = [one.margin >= 0.05 for one in mazes]
+    clear = [graph.margin >= 0.05 for graph in mazes]
     right = [ok for ok, is_clear in zip(is_solved, clear, strict=True) if is_clear]
     return {
         "equal to Dijkstra's": float(np.mean(is_solved)),

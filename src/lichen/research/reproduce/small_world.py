@@ -49,18 +49,20 @@ def _worlds(effort: Effort) -> dict[str, float]:
     start = ring(WORLD_PEERS, WORLD_DEGREE)
     clustered = clustering(start)
     apart = mean_distance(start)
-    found = {"C(0)": clustered, "L(0)": apart}
+    measured = {"C(0)": clustered, "L(0)": apart}
     for rewired in WORLDS:
         rng = effort.rng("watts strogatz", str(rewired))
         graphs = [
             small_world(WORLD_PEERS, WORLD_DEGREE, rewired, rng)
             for _graph in range(effort.runs(WORLD_GRAPHS))
         ]
-        found[f"C/C0, p = {rewired:g}"] = (
+        measured[f"C/C0, p = {rewired:g}"] = (
             float(np.mean([clustering(g) for g in graphs])) / clustered
         )
-        found[f"L/L0, p = {rewired:g}"] = float(np.mean([mean_distance(g) for g in graphs])) / apart
-    return found
+        measured[f"L/L0, p = {rewired:g}"] = (
+            float(np.mean([mean_distance(g) for g in graphs])) / apart
+        )
+    return measured
 
 
 def _world_figures() -> Iterator[Figure]:
@@ -109,11 +111,11 @@ def _routing(effort: Effort) -> dict[str, float]:
             rng = effort.rng("kleinberg", side, str(exponent))
             trials = effort.runs(ROUTING_TRIALS, 50)
             steps[side, exponent] = float(greedy_steps(side, exponent, trials, rng).mean())
-    found = {f"steps, side {side}, r = {r:g}": mean for (side, r), mean in steps.items()}
+    measured = {f"steps, side {side}, r = {r:g}": mean for (side, r), mean in steps.items()}
     for exponent in GROWTH:
         grown = steps[1600, exponent] / steps[100, exponent]
-        found[f"growth 100 to 1600, r = {exponent:g}"] = grown
-    return found
+        measured[f"growth 100 to 1600, r = {exponent:g}"] = grown
+    return measured
 
 
 KLEINBERG = Table(
@@ -191,7 +193,9 @@ leaves 0.72, and redrawing both ends of links leaves 0.31 but 0.76 at f = 0.15. 
 earlier values.
 """
 CORRECTED = "random, mean degree 4: attack, f = 0.3"
-"""Its earlier value contradicts the exact law, so the law is its reference."""
+"""The label of the figure whose earlier value contradicts the exact law, so that the law is its
+reference.
+"""
 BY_LAW = f"{CORRECTED}, by law"
 WITH_SPREAD = (*BROKEN_WHY, CORRECTED)
 
@@ -207,7 +211,7 @@ def _spread(label: str) -> str:
 
 
 def _broken(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for kind, make in KINDS.items():
         rng = effort.rng("broken", kind)
         graphs = [make(rng) for _graph in range(effort.runs(BROKEN_GRAPHS))]
@@ -219,10 +223,10 @@ def _broken(effort: Effort) -> dict[str, float]:
                 count = round(share * BROKEN_PEERS)
                 parts = [largest_component(g, choose(g, count, rng)) for g in graphs]
                 label = f"{kind}: {name}, f = {share:g}"
-                found[label] = float(np.mean(parts)) / BROKEN_PEERS
+                measured[label] = float(np.mean(parts)) / BROKEN_PEERS
                 if label in WITH_SPREAD:
-                    found[_spread(label)] = float(np.std(parts, ddof=1)) / BROKEN_PEERS
-    return found | {BY_LAW: _attacked_by_law()}
+                    measured[_spread(label)] = float(np.std(parts, ddof=1)) / BROKEN_PEERS
+    return measured | {BY_LAW: _attacked_by_law()}
 
 
 def _broken_figures() -> Iterator[Figure]:
@@ -288,14 +292,14 @@ def _breaking_point(graph: Graph, rng: ArrayRng) -> float:
 
 
 def _thresholds(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for kind in THRESHOLDS:
         rng = effort.rng("threshold", kind)
         graphs = [KINDS[kind](rng) for _graph in range(effort.runs(THRESHOLD_GRAPHS))]
-        found[f"from degrees: {kind}"] = float(np.mean([breakdown_share(g) for g in graphs]))
+        measured[f"from degrees: {kind}"] = float(np.mean([breakdown_share(g) for g in graphs]))
         points = [_breaking_point(g, rng) for g in graphs]
-        found[f"as it breaks: {kind}"] = float(np.mean(points))
-    return found
+        measured[f"as it breaks: {kind}"] = float(np.mean(points))
+    return measured
 
 
 def _threshold_figures() -> Iterator[Figure]:
@@ -336,7 +340,7 @@ REPAIR_RUNS = 10
 
 
 def _repair(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for percent in REPAIR:
         rng = effort.rng("repair", percent)
         reach = [
@@ -344,9 +348,9 @@ def _repair(effort: Effort) -> dict[str, float]:
             for _run in range(effort.runs(REPAIR_RUNS))
         ]
         before, after = np.mean(reach, axis=0)
-        found[f"before repair, {percent} % crashed"] = float(before)
-        found[f"after repair, {percent} % crashed"] = float(after)
-    return found
+        measured[f"before repair, {percent} % crashed"] = float(before)
+        measured[f"after repair, {percent} % crashed"] = float(after)
+    return measured
 
 
 REPAIR_TABLE = Table(

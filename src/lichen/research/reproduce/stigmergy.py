@@ -20,15 +20,15 @@ FORK_TRIALS = 2000
 
 
 def _forks(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for power, inertia in FORKS:
         rng = effort.rng("fork", power, inertia)
         trials = effort.runs(FORK_TRIALS, 200)
         share, late = equal_branches(power, inertia, trials, rng, ants=1000, last=500)
         values = (share.mean(), late.mean(), (late > 0.8).mean())
         for name, value in zip(FORK_NAMES, values, strict=True):
-            found[f"{name}, n = {power}, k = {inertia}"] = float(value)
-    return found
+            measured[f"{name}, n = {power}, k = {inertia}"] = float(value)
+    return measured
 
 
 def _fork_figures() -> Iterator[Figure]:
@@ -62,14 +62,14 @@ BRANCH_RUNS = 200
 
 
 def _branches(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for ratio in BRANCHES:
         rng = effort.rng("branches", str(ratio))
         shares = unequal_branches(ratio, effort.runs(BRANCH_RUNS, 50), rng)
-        found[f"P(short > 0.8), r = {ratio:g}"] = float((shares > 0.8).mean())
+        measured[f"P(short > 0.8), r = {ratio:g}"] = float((shares > 0.8).mean())
         if ratio == 1:
-            found["P(the other > 0.8), r = 1"] = float((shares < 0.2).mean())
-    return found
+            measured["P(the other > 0.8), r = 1"] = float((shares < 0.2).mean())
+    return measured
 
 
 UNEQUAL_BRANCHES = Table(
@@ -110,11 +110,11 @@ SWITCH_RUNS = 300
 
 
 def _evaporation(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for name, (half_life_s, _before) in HALF_LIVES.items():
         shares = switches(half_life_s, effort.runs(SWITCH_RUNS, 50), effort.rng("switch", name))
-        found[f"P(switches), half-life {name}"] = float((shares > 0.5).mean())
-    return found
+        measured[f"P(switches), half-life {name}"] = float((shares > 0.5).mean())
+    return measured
 
 
 EVAPORATION = Table(
@@ -146,17 +146,17 @@ CROWD_RUNS = 200
 
 
 def _crowds(effort: Effort) -> dict[str, float]:
-    found = {}
+    measured = {}
     for deviation in CROWDS:
         rng = effort.rng("crowd", str(deviation))
         runs = range(effort.runs(CROWD_RUNS, 40))
         shares = np.array([crowd(1000, 0.25, deviation, rng) for _run in runs])
         where = f"sd = {deviation:g}"
-        found[f"plain posting, {where}"] = float(shares[:, 0].mean())
-        found[f"plain posting, P(> 90 %), {where}"] = float((shares[:, 0] > 0.9).mean())
-        found[f"pledges, {where}"] = float(shares[:, 1].mean())
-        found[f"pledges, P(> 90 %), {where}"] = float((shares[:, 1] > 0.9).mean())
-    return found
+        measured[f"plain posting, {where}"] = float(shares[:, 0].mean())
+        measured[f"plain posting, P(> 90 %), {where}"] = float((shares[:, 0] > 0.9).mean())
+        measured[f"pledges, {where}"] = float(shares[:, 1].mean())
+        measured[f"pledges, P(> 90 %), {where}"] = float((shares[:, 1] > 0.9).mean())
+    return measured
 
 
 CROWD = Table(

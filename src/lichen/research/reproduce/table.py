@@ -123,7 +123,7 @@ class Effort(msgspec.Struct, frozen=True):
     share: float = 1.0
 
     def runs(self, stated: int, least: int = 2) -> int:
-        """Return how many repeats to make."""
+        """Return how many repeats to make: ``share`` of ``stated``, but at least ``least``."""
         return max(least, round(stated * self.share))
 
     def rng(self, *names: str | int) -> "ArrayRng":
