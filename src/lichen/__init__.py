@@ -23,7 +23,7 @@ else:
 
 
 class _MovedFinder:
-    """Asked last, so ``lichen.moved`` is loaded only when an import would fail otherwise."""
+    """The last import finder, so ``lichen.moved`` loads only if an import would fail."""
 
     def find_spec(self, name: str, *_where: object) -> object:
         if not name.startswith("lichen.") or name == "lichen.moved":

@@ -48,14 +48,14 @@ class Run(msgspec.Struct):
 
     async def run(self, settings: Settings) -> None:
         """Serve until asked to stop. Raises ApiError if the peer cannot start."""
-        chosen = settings
+        next_settings = settings
         while True:
-            service = await self._serve(chosen)
+            service = await self._serve(next_settings)
             if not service.is_restarting or not await self._is_free():
                 return
             assert service.listeners is not None, "it was listening"
             # Keep the port, and use the saved settings: they may have changed since the start.
-            chosen = msgspec.structs.replace(
+            next_settings = msgspec.structs.replace(
                 settings,
                 port=service.listeners.port,
                 hops=None,
@@ -66,9 +66,9 @@ class Run(msgspec.Struct):
                 tell_strangers=None,
             )
 
-    async def _serve(self, chosen: Settings) -> Service:
+    async def _serve(self, settings: Settings) -> Service:
         """Open a peer, serve, close it and return it."""
-        service = Service(self.home, chosen, self.apps, LOCAL_API)
+        service = Service(self.home, settings, self.apps, LOCAL_API)
         service.hub.listen(self.announce)
         # Wait if a command has locked the directory, but not if a peer has.
         opening = partial(service.open, is_online=True)
@@ -134,7 +134,7 @@ def run_service(
     announce: Callable[[Notice], None],
     on_ready: Callable[[Service], None] | None = None,
     frontend: Frontend = nullcontext,
-    on_wait: Callable[[str], None] = lambda _words: None,
+    on_wait: Callable[[str], None] = lambda _message: None,
 ) -> int:
     """Run a peer until it is asked to stop, and return the exit code.
 

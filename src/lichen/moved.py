@@ -587,10 +587,10 @@ class _Alias(Loader):
             setattr(new, name, getattr(new, present))
 
     def _forward(self, name: str) -> object:
-        found = getattr(import_module(self._new), name)
-        if isinstance(found, ModuleType):  # the old package may have had another of that name
+        attribute = getattr(import_module(self._new), name)
+        if isinstance(attribute, ModuleType):  # the old package may have had another of that name
             raise AttributeError(name)  # noqa: TRY004 (it makes Python import the old path)
-        return found
+        return attribute
 
 
 def _new_path(name: str) -> str | None:
@@ -604,9 +604,9 @@ def _new_path(name: str) -> str | None:
 def find_moved(name: str) -> ModuleSpec | None:
     """Return how to import an old path, None if no module moved from there."""
     new = _new_path(name)
-    found = None if new is None else find_spec(new)
-    if found is None:
+    new_spec = None if new is None else find_spec(new)
+    if new_spec is None:
         return None
     had_modules = any(old.startswith(f"{name}.") for old in MOVED)
-    is_package = had_modules or found.submodule_search_locations is not None
-    return ModuleSpec(name, _Alias(found.name), is_package=is_package)
+    is_package = had_modules or new_spec.submodule_search_locations is not None
+    return ModuleSpec(name, _Alias(new_spec.name), is_package=is_package)

@@ -1,4 +1,7 @@
-"""Asks on a terminal before the first message after a return; see ``node/first_message.py``."""
+"""Asks on a terminal before the first message after an identity was restored, imported or copied.
+
+See ``node/first_message.py``.
+"""
 
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING

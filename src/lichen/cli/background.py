@@ -41,7 +41,7 @@ class LogFile(io.RawIOBase):
 
 
 def run_in_background() -> None:
-    """Run the command line, and exit with its code unless that is a lasting one."""
+    """Run the command line; an exit code listed in ``LASTING_VARIABLE`` becomes 0."""
     os.umask(0o077)
     log = io.BufferedWriter(LogFile(Path(sys.argv.pop(1))))
     sys.stderr = io.TextIOWrapper(log, "utf-8", "backslashreplace", line_buffering=True)

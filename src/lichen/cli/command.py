@@ -45,7 +45,7 @@ class LichenCommand(click.Command):
         """Save the arguments as typed, for the retry hint; then parse and check them."""
         ctx.meta[TYPED] = tuple(args)
         if self.takes_negative_amounts:
-            args = [f" {word}" if _NEGATIVE_AMOUNT.match(word) else word for word in args]
+            args = [f" {arg}" if _NEGATIVE_AMOUNT.match(arg) else arg for arg in args]
         rest = super().parse_args(ctx, args)
         for param in self.params:
             _refuse_nan(ctx, param)
@@ -82,8 +82,8 @@ class CommandGroup(click.Group):
 
     def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Return a subcommand by its name or a synonym."""
-        found = self.commands.get(self.synonyms.get(cmd_name, cmd_name))
-        return found or (_group_help if cmd_name == "help" else None)
+        subcommand = self.commands.get(self.synonyms.get(cmd_name, cmd_name))
+        return subcommand or (_group_help if cmd_name == "help" else None)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Insert the default subcommand before options other than the help."""
@@ -91,7 +91,7 @@ class CommandGroup(click.Group):
         if first.startswith("-") and first not in ctx.help_option_names:
             if self.default:
                 args = [self.default, *args]
-            elif not any(self.get_command(ctx, word) for word in args):
+            elif not any(self.get_command(ctx, arg) for arg in args):
                 args = ["help", *args]
         return super().parse_args(ctx, args)
 
@@ -104,17 +104,21 @@ class CommandGroup(click.Group):
 
             path = ctx.command_path
             names = self.list_commands(ctx)
-            words = _("{path} has no {name}. Available: {names}.")
-            words = words.format(path=path, name=args[0], names=", ".join(names))
+            message = _("{path} has no {name}. Available: {names}.")
+            message = message.format(path=path, name=args[0], names=", ".join(names))
             if near := similar_subcommands(path.partition(" ")[2], args[0], names):
-                words += "\n" + did_you_mean(f"lichen {each}" for each in near)
-            raise click.UsageError(words, ctx)
+                message += "\n" + did_you_mean(f"lichen {suggestion}" for suggestion in near)
+            raise click.UsageError(message, ctx)
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write a few examples first: one of ``create``, then one of each first subcommand."""
-        inner = sorted(self.commands.values(), key=lambda made: made.name != "create")
-        examples = [line for made in inner for line in getattr(made, "examples", ())[:1]]
+        """Write the help, after one example each of the first subcommands, ``create`` first."""
+        subcommands = sorted(
+            self.commands.values(), key=lambda subcommand: subcommand.name != "create"
+        )
+        examples = [
+            line for subcommand in subcommands for line in getattr(subcommand, "examples", ())[:1]
+        ]
         write_examples(formatter, examples[:GROUP_EXAMPLES_MAX])
         super().format_help(ctx, formatter)
 
@@ -169,24 +173,24 @@ def command(
     """
 
     def decorate(function: Callable[..., object]) -> LichenCommand:
-        own = list(reversed(getattr(function, "__click_params__", [])))
-        made = LichenCommand(
+        own_params = list(reversed(getattr(function, "__click_params__", [])))
+        new_command = LichenCommand(
             name,
             callback=_runner(function, sets),
-            params=[*own, *(setting.option() for setting in sets), settings.json_option()],
+            params=[*own_params, *(setting.option() for setting in sets), settings.json_option()],
             help=_(inspect.getdoc(function) or name),
             context_settings=dict(CONTEXT),
         )
-        taken = {flag for param in own for flag in param.opts}
+        taken = {flag for param in own_params for flag in param.opts}
         if free := [flag for flag in settings.QUIET_FLAGS if flag not in taken]:
-            made.params.append(settings.quiet_option(free))
-        for param in own:
+            new_command.params.append(settings.quiet_option(free))
+        for param in own_params:
             is_count = "--limit" in param.opts and isinstance(param.type, click.IntRange)
             if is_count and "-n" not in taken:
                 param.opts.append("-n")
-        made.examples = examples
-        made.exits = sorted({*ALWAYS, *exits})
-        return made
+        new_command.examples = examples
+        new_command.exits = sorted({*ALWAYS, *exits})
+        return new_command
 
     return decorate
 
@@ -209,17 +213,17 @@ def _runner(
     def run(is_json: bool, hides_info: bool = False, **parameters: object) -> int:
         context = click.get_current_context()
         group = context.find_root().obj or {}
-        for each in context.command.params:
-            if isinstance(each.type, click.Path) and each.name in parameters:
-                parameters[each.name] = _expand_paths(parameters[each.name])
-        own = {setting.name: parameters.pop(setting.name) for setting in sets}
+        for param in context.command.params:
+            if isinstance(param.type, click.Path) and param.name in parameters:
+                parameters[param.name] = _expand_paths(parameters[param.name])
+        own_flags = {setting.name: parameters.pop(setting.name) for setting in sets}
         session = Session(
             Output(
                 is_json=is_json or bool(group.get("is_json")),
                 colour=group.get("color", "auto"),
                 is_quiet=hides_info or bool(group.get("hides_info")),
             ),
-            settings.chosen(settings.START, own, group),
+            settings.chosen(settings.START, own_flags, group),
         )
         try:
             confirm_stray_verb(session.out, context)

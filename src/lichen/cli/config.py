@@ -24,7 +24,7 @@ from lichen.system.locks import take_turn
 from lichen.words import phrase_of
 
 CONFIG_FILE = "config.toml"
-BY_NAME = {each.name: each for each in settings.START if each.name != "home"}
+BY_NAME = {setting.name: setting for setting in settings.START if setting.name != "home"}
 """The settings that a file can hold. ``home`` is excluded, since it selects the file."""
 
 _match_line = re.compile(
@@ -78,11 +78,11 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
     """
     path = Path(os.path.realpath(config_path(directory)))  # preserve a symbolic link
     try:
-        there = {name_of(key): value for key, value in _parse(path, _read(path)).items()}
+        saved = {name_of(key): value for key, value in _parse(path, _read(path)).items()}
         changes = {
             name: value
             for name, value in changes.items()
-            if repr(value) != repr(there.get(name)) and (adds or name in there)
+            if repr(value) != repr(saved.get(name)) and (adds or name in saved)
         }
         if not changes:
             return
@@ -122,17 +122,17 @@ def _with_value(text: str, name: str, value: Plain) -> str:
     # Lines after a table header belong to that table.
     end = next((no for no, line in enumerate(lines) if line.lstrip().startswith("[")), len(lines))
     written = "" if value is None else json.dumps(value, ensure_ascii=False)
-    kept = []
+    new_lines = []
     for line in lines[:end]:
-        found = _match_line(line)
-        if found is None or name_of(found["key"]) != name:
-            kept.append(line)
+        match = _match_line(line)
+        if match is None or name_of(match["key"]) != name:
+            new_lines.append(line)
         elif written:
-            kept.append(found["head"] + written + found["tail"])
+            new_lines.append(match["head"] + written + match["tail"])
             written = ""
     if written:
-        kept.append(f"{name} = {written}")
-    return "".join(f"{line}\n" for line in (*kept, *lines[end:]))
+        new_lines.append(f"{name} = {written}")
+    return "".join(f"{line}\n" for line in (*new_lines, *lines[end:]))
 
 
 def _read(path: Path) -> str:
@@ -159,15 +159,15 @@ def _parse(path: Path, text: str) -> dict[str, object]:
 
 
 def _place(path: Path, text: str, key: str) -> str:
-    for number, found in enumerate(map(_match_line, text.split("\n")), start=1):
-        if found and found["key"] == key:
+    for number, match in enumerate(map(_match_line, text.split("\n")), start=1):
+        if match and match["key"] == key:
             return f"{path}:{number}"
     return str(path)
 
 
-def _unusable(place: Path | str, reason: str, hint: str = "", slug: str = "usage") -> ApiError:
-    words = _("The config file {path} cannot be used: {reason}")
-    return ApiError(slug, words.format(path=place, reason=reason), hint)
+def _unusable(location: Path | str, reason: str, hint: str = "", slug: str = "usage") -> ApiError:
+    template = _("The config file {path} cannot be used: {reason}")
+    return ApiError(slug, template.format(path=location, reason=reason), hint)
 
 
 def _disk_error(path: Path, error: OSError) -> ApiError:

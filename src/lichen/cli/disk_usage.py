@@ -12,8 +12,8 @@ def report_space(out: Output, space: Space) -> None:
     out.end_progress()
     before = WORDS.size(space.bytes_before)
     after = WORDS.size(space.bytes_after)
-    words = _("Log and indexes took {before}, and take {after} now.")
-    out.value(space, words.format(before=before, after=after))
+    template = _("Log and indexes took {before}, and take {after} now.")
+    out.value(space, template.format(before=before, after=after))
     out.flush()
     report_unused(out, space.unused_bytes)
 
@@ -21,16 +21,16 @@ def report_space(out: Output, space: Space) -> None:
 def report_unused(out: Output, unused_bytes: int) -> None:
     """Say how to release unused space, if there is any."""
     if unused_bytes:
-        words = _("{size} of it is unused. To give it back: lichen compact")
-        out.info(words.format(size=WORDS.size(unused_bytes)))
+        template = _("{size} of it is unused. To give it back: lichen compact")
+        out.info(template.format(size=WORDS.size(unused_bytes)))
 
 
 def limited_words(limited_feeds: Collection[str]) -> str:
     """Return a sentence on how many feeds have reached the limit, or "" if none has."""
     count = len(limited_feeds)
-    words = ngettext(
+    template = ngettext(
         "{n} feed has reached the limit per feed; see: lichen storage",
         "{n} feeds have reached the limit per feed; see: lichen storage",
         count,
     )
-    return words.format(n=WORDS.number(count)) if count else ""
+    return template.format(n=WORDS.number(count)) if count else ""

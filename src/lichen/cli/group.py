@@ -25,12 +25,12 @@ class LichenGroup(click.Group):
 
     def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Import a command by name."""
-        place = find_command(cmd_name)
-        if place is None:
+        location = find_command(cmd_name)
+        if location is None:
             return None
-        found = place.load()
-        assert isinstance(found, click.Command), "the table names commands"
-        return found
+        command = location.load()
+        assert isinstance(command, click.Command), "the table names commands"
+        return command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -40,10 +40,10 @@ class LichenGroup(click.Group):
         if self.get_command(ctx, name) is None and not name.startswith("-"):
             from lichen.cli.suggestions import similar_commands  # noqa: PLC0415 (only for a slip)
 
-            words = _("There is no command {name}.").format(name=name)
+            message = _("There is no command {name}.").format(name=name)
             if near := similar_commands(name, self.list_commands(ctx)):
-                words += " " + did_you_mean(f"lichen {each}" for each in near)
-            raise click.UsageError("\n".join([words, *whole_tree().errors.values()]), ctx)
+                message += " " + did_you_mean(f"lichen {suggestion}" for suggestion in near)
+            raise click.UsageError("\n".join([message, *whole_tree().errors.values()]), ctx)
         return super().resolve_command(ctx, without_list_verb(args))
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -73,22 +73,22 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
     whole = typed if _is_id(typed) else _id_in(typed)
     if whole is not None:
         if not _is_kind(whole, kind):
-            words = _("{id} is a person, but a message is needed here.")
+            template = _("{id} is a person, but a message is needed here.")
             if kind == FEED:
-                words = _("{id} is a message, but a person is needed here.")
-            raise ApiError(Exit.USAGE.slug, words.format(id=whole))
+                template = _("{id} is a message, but a person is needed here.")
+            raise ApiError(Exit.USAGE.slug, template.format(id=whole))
         return whole
     may_be_name = kind != MESSAGE and not typed.startswith("%")
-    named = await _named(client, typed) if may_be_name else {}
+    name_matches = await _named(client, typed) if may_be_name else {}
     if follows_moves:
-        named = _with_new_keys(named.values())
+        name_matches = _with_new_keys(name_matches.values())
     if may_be_name and typed.casefold() == ME:
-        return await _resolve_me(client, named.values())
-    exact = [ref for ref, each in named.items() if not each.is_similar]
+        return await _resolve_me(client, name_matches.values())
+    exact = [ref for ref, match in name_matches.items() if not match.is_similar]
     exact += await _beginning_with(client, typed, kind)
     if not exact:
         raise _not_found(typed, kind, await _follows_with(client, typed) if may_be_name else [])
-    return _only(typed, list(dict.fromkeys([*named, *exact])), named)
+    return _only(typed, list(dict.fromkeys([*name_matches, *exact])), name_matches)
 
 
 resolve = resolve_id  # the released name, which installed apps may import
@@ -145,9 +145,9 @@ class Names:
         """
         distinct = dict.fromkeys((label.removeprefix("@"), ref) for label, ref in mentions)
         await self.learn(ref for _label, ref in distinct)
-        words = "  " + _("{label} links to {name}")
+        template = "  " + _("{label} links to {name}")
         return [
-            words.format(label=f"@{safe_line(label, 40)}", name=self.name(ref))
+            template.format(label=f"@{safe_line(label, 40)}", name=self.name(ref))
             for label, ref in distinct
             if not self._is_called(ref, label)
         ]
@@ -184,46 +184,50 @@ def _id_in(text: str) -> str | None:
 
 async def _named(client: "Client", text: str) -> dict[str, _Named]:
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
-    return {named.id: named for named in msgspec.convert(answer, list[_Named])}
+    return {match.id: match for match in msgspec.convert(answer, list[_Named])}
 
 
-def _with_new_keys(named: Iterable[_Named]) -> dict[str, _Named]:
+def _with_new_keys(matches: Iterable[_Named]) -> dict[str, _Named]:
     """Replace old keys by new ones. A person matches exactly if any of their keys does."""
-    found: dict[str, _Named] = {}
-    for each in named:
-        ref = each.moved_to or each.id
-        if ref not in found or found[ref].is_similar:
-            new = _Named(ref, each.name, True, each.is_similar, each.is_contact)
-            found[ref] = new if each.moved_to else each
-    return found
+    by_current_key: dict[str, _Named] = {}
+    for match in matches:
+        ref = match.moved_to or match.id
+        if ref not in by_current_key or by_current_key[ref].is_similar:
+            new = _Named(ref, match.name, True, match.is_similar, match.is_contact)
+            by_current_key[ref] = new if match.moved_to else match
+    return by_current_key
 
 
-async def _resolve_me(client: "Client", named: Iterable[_Named]) -> str:
+async def _resolve_me(client: "Client", name_matches: Iterable[_Named]) -> str:
     """Return the owner's id. Raises AmbiguousId if a contact is called "me"."""
     own = msgspec.convert(await client.call("whoami"), _Identity).id
-    meant = {own: _Named(own, _("yourself"))}
-    meant |= {each.id: each for each in named if each.is_contact and not each.is_similar}
-    return _only(ME, list(meant), meant)
+    candidates = {own: _Named(own, _("yourself"))}
+    candidates |= {
+        match.id: match for match in name_matches if match.is_contact and not match.is_similar
+    }
+    return _only(ME, list(candidates), candidates)
 
 
-def _only(typed: str, found: Sequence[str], named: Mapping[str, _Named]) -> str:
+def _only(typed: str, refs: Sequence[str], name_matches: Mapping[str, _Named]) -> str:
     """Return the only id that was found. Raises AmbiguousId if there are several."""
-    if len(found) == 1:
-        return found[0]
-    lines = [f"{ref}  {_describe(named[ref])}" if ref in named else ref for ref in found]
-    error = AmbiguousId(safe_line(typed, 60), found[:CANDIDATES_SHOWN_MAX], _first_of(lines))
-    if named:
+    if len(refs) == 1:
+        return refs[0]
+    lines = [
+        f"{ref}  {_describe(name_matches[ref])}" if ref in name_matches else ref for ref in refs
+    ]
+    error = AmbiguousId(safe_line(typed, 60), refs[:CANDIDATES_SHOWN_MAX], _first_of(lines))
+    if name_matches:
         error.hint = _("Use one of these ids, or its beginning.")
     raise error
 
 
 def _first_of(lines: list[str]) -> list[str]:
     """Shorten a list of candidates, and count the rest."""
-    shown = lines[:CANDIDATES_SHOWN_MAX]
+    first_lines = lines[:CANDIDATES_SHOWN_MAX]
     rest = lines[CANDIDATES_SHOWN_MAX:]
     if rest:
-        shown.append(_("and {count} more").format(count=WORDS.number(len(rest))))
-    return shown
+        first_lines.append(_("and {count} more").format(count=WORDS.number(len(rest))))
+    return first_lines
 
 
 async def _follows_with(client: "Client", text: str) -> list[_Named]:
@@ -237,13 +241,15 @@ async def _follows_with(client: "Client", text: str) -> list[_Named]:
 
 def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
     """Return the error for a text that matches nothing, with the people whom it may mean."""
-    words = {
+    template = {
         FEED: _("No person found for {text}."),
         MESSAGE: _("No message found for {text}."),
         ANY: _("No person or message found for {text}."),
     }[kind]
     if offered:
-        lines = [f"{shell.quote(each.id)}  {shell.quote(safe_line(each.name))}" for each in offered]
+        lines = [
+            f"{shell.quote(person.id)}  {shell.quote(safe_line(person.name))}" for person in offered
+        ]
         question = _("Did you mean somebody you follow? Use their id or their whole name:")
         hint = "\n  ".join([question, *_first_of(lines)])
     elif kind == FEED:
@@ -252,14 +258,14 @@ def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
         hint = _("Use its id, or the beginning of it. To see ids: lichen log")
     else:
         hint = _("Use the full id, its beginning or a name; lichen log shows which there are.")
-    return ApiError(Exit.NOT_FOUND.slug, words.format(text=safe_line(typed, 60)), hint)
+    return ApiError(Exit.NOT_FOUND.slug, template.format(text=safe_line(typed, 60)), hint)
 
 
-def _describe(named: _Named) -> str:
-    name = safe_line(named.name, 40)
-    if named.moved_to or named.is_old:
+def _describe(match: _Named) -> str:
+    name = safe_line(match.name, 40)
+    if match.moved_to or match.is_old:
         return f"{name}  {_('their old identity')}"
-    return f"{name}  {_('you follow them')}" if named.is_followed else name
+    return f"{name}  {_('you follow them')}" if match.is_followed else name
 
 
 async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
@@ -267,5 +273,5 @@ async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
     from lichen.api.requests.messages import ResolvePrefix  # noqa: PLC0415 (not for --help)
 
     beginning, _ellipsis, end = text.partition(ELLIPSIS)
-    found = await ResolvePrefix(beginning, kind).call(client)
-    return [ref for ref in found if ref.endswith(end) or ref.partition(".")[0].endswith(end)]
+    refs = await ResolvePrefix(beginning, kind).call(client)
+    return [ref for ref in refs if ref.endswith(end) or ref.partition(".")[0].endswith(end)]

@@ -65,10 +65,10 @@ def run(arguments: Sequence[str]) -> int:
 
         if not is_json:
             traceback.print_exc()
-        words = _("This is a bug in Lichen: {error}")
+        template = _("This is a bug in Lichen: {error}")
         if package := app_in_traceback(error):
-            words = _("This is a bug in the app {package}: {error}")
-        message = words.format(error=repr(error), package=package)
+            template = _("This is a bug in the app {package}: {error}")
+        message = template.format(error=repr(error), package=package)
         report(ApiError(Exit.FAILED.slug, message))
         return Exit.FAILED
 

@@ -12,17 +12,17 @@ def member(value: JsonValue, *path: str) -> JsonValue:
 
 def text_member(value: JsonValue, *path: str) -> str:
     """Return the string at a path of keys, or "" if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, str) else ""
+    text = member(value, *path)
+    return text if isinstance(text, str) else ""
 
 
 def number_member(value: JsonValue, *path: str) -> float:
     """Return the number at a path of keys, or 0 if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, int | float) and not isinstance(found, bool) else 0
+    number = member(value, *path)
+    return number if isinstance(number, int | float) and not isinstance(number, bool) else 0
 
 
 def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
     """Return the list at a path of keys, or an empty one if there is none."""
-    found = member(value, *path)
-    return found if isinstance(found, list) else []
+    items = member(value, *path)
+    return items if isinstance(items, list) else []

@@ -28,11 +28,11 @@ mention_option = click.option(
 async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, JsonValue]:
     """Parse the values of ``--mention`` into an id or None for each name. Raises ApiError."""
     people: dict[str, JsonValue] = {}
-    for each in given:
-        name, sign, ref = each.partition("=")
+    for mention in given:
+        name, sign, ref = mention.partition("=")
         if not name or not sign:
             raise usage_error(
-                _("--mention takes NAME=ID, not {text}.").format(text=safe_line(each, 60)),
+                _("--mention takes NAME=ID, not {text}.").format(text=safe_line(mention, 60)),
                 _("NAME= without an id means nobody."),
             )
         people[name] = await resolve_id(client, ref, PERSON) if ref else None

@@ -30,7 +30,7 @@ SILENT_S_MAX = 3.0
 
 @asynccontextmanager
 async def explaining_wait(out: Output, client: "Client") -> AsyncIterator[None]:
-    """Say so once if a block takes long while the peer is catching up on its circles."""
+    """Print ``BACKLOG`` once if the block is slow while the peer catches up on its circles."""
     import asyncio  # noqa: PLC0415 (not for --help)
 
     from lichen.api.requests.health import GetHealth  # noqa: PLC0415
@@ -71,11 +71,11 @@ def format_backlog(backlog: "Backlog") -> str:
 
 
 def _format_progress(have: int, total: int, rate: float, left_s: float | None) -> str:
-    words = _("{have} of {all} messages").format(have=WORDS.number(have), all=WORDS.number(total))
+    counts = _("{have} of {all} messages").format(have=WORDS.number(have), all=WORDS.number(total))
     if left_s is None:
-        return words
+        return counts
     return _("{progress}, {rate} per second, {left} left").format(
-        progress=words, rate=WORDS.number(round(rate)), left=WORDS.duration(left_s)
+        progress=counts, rate=WORDS.number(round(rate)), left=WORDS.duration(left_s)
     )
 
 
@@ -97,7 +97,7 @@ class Explained(Protocol):
 
     @property
     def phrases(self) -> "Phrases":
-        """Both in translatable form."""
+        """The cause and the remedy in translatable form."""
 
 
 def words_and_remedy(result: Explained) -> list[str]:
@@ -113,8 +113,8 @@ def pause_words(pause: "Pause | UnsetType | None") -> list[str]:
 
 def warn_if_paused(out: Output, pause: "Pause | UnsetType | None") -> None:
     """Warn if publishing is paused."""
-    for words in pause_words(pause):
-        out.warning(words)
+    for sentence in pause_words(pause):
+        out.warning(sentence)
 
 
 class PublishingReport(Protocol):

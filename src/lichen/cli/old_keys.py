@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 class WarningClient:
-    """Wraps the client of every command, so that none has to look for the warning."""
+    """A client that applies ``--anyway``, and warns if a result says that an old key can read.
+
+    It wraps the client of every command, so that no command has to look for the warning.
+    """
 
     def __init__(self, out: Output, client: "Client") -> None:
         self._out = out
@@ -41,12 +44,12 @@ class WarningClient:
 
     async def _warn(self, result: JsonValue) -> None:
         moves = result.get(OLD_READERS) if isinstance(result, dict) else None
-        olds = sorted(moves.keys() - self._warned) if isinstance(moves, dict) else []
-        self._warned.update(olds)
+        old_keys = sorted(moves.keys() - self._warned) if isinstance(moves, dict) else []
+        self._warned.update(old_keys)
         names = Names(self._client)
-        await names.learn(olds)
-        for old in olds:
-            self._out.alert(WORDS.translate(old_key_reads(names.name(old))))
+        await names.learn(old_keys)
+        for old_key in old_keys:
+            self._out.alert(WORDS.translate(old_key_reads(names.name(old_key))))
 
 
 def is_about_old_key(error: ApiError) -> bool:

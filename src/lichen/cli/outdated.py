@@ -26,8 +26,8 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
         health = await GetHealth(version=True).call(peer)
     except ApiError as error:
         if not peer.link.is_open and await is_running(home):  # it cannot import its methods
-            words = N_("Lichen is running but does not answer. This can happen after an update.")
-            raise ApiError(error.slug, words, _RESTART_BY_HAND) from error
+            message = N_("Lichen is running but does not answer. This can happen after an update.")
+            raise ApiError(error.slug, message, _RESTART_BY_HAND) from error
         if not is_missing_method(error):
             return None  # the command's own call reports it
         return _other_version(_UNREPORTED)
@@ -37,12 +37,12 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
 
 
 def _other_version(running: str) -> ApiError:
-    words = N_(
+    message = N_(
         "Lichen {running} is running, but Lichen {installed} is installed.",
         running=running,
         installed=__version__,
     )
-    return ApiError("failed", words, _RESTART_BY_HAND if running == _UNREPORTED else RESTART)
+    return ApiError("failed", message, _RESTART_BY_HAND if running == _UNREPORTED else RESTART)
 
 
 def explain(error: ApiError, outdated: ApiError) -> None:

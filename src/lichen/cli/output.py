@@ -52,10 +52,10 @@ class OutputClosed(Exception):  # noqa: N818 (a closed pipe is not an error)
         self.error: ApiError | None = None
         if not streams.is_closed_pipe(error):
             reason = reason_of(error)
-            words = _("Cannot write to standard output: {words}.")
+            template = _("Cannot write to standard output: {words}.")
             self.error = ApiError(
                 (Exit.LIMIT if reason == DISK_FULL else Exit.FAILED).slug,
-                words.format(words=WORDS.translate(phrase_of(reason))),
+                template.format(words=WORDS.translate(phrase_of(reason))),
                 _("Choose another place, or free up disk space."),
             )
 
@@ -303,10 +303,12 @@ class Unpublished(ApiError):  # noqa: N818 (the name states the problem)
 
 def _print_retry(error: Unpublished) -> None:
     if error.is_certain:
-        words = _("Nothing was published. Once the problem is fixed, run this to publish it:")
+        message = _("Nothing was published. Once the problem is fixed, run this to publish it:")
     else:
-        words = _("Check with lichen log whether it was published; if not, run this to publish it:")
-    _print_message(f"\n{words}\n")
+        message = _(
+            "Check with lichen log whether it was published; if not, run this to publish it:"
+        )
+    _print_message(f"\n{message}\n")
     _write_error(_with_launcher(error.again, count=1))  # the rest is the user's text
 
 
@@ -335,7 +337,7 @@ def _print_message(text: str) -> None:
 def _with_launcher(text: str, count: int = 0) -> str:
     """Let the commands that a message suggests begin with the ``LAUNCHER``, if there is one."""
     launcher = LAUNCHER.get()
-    return _SUGGESTED.sub(lambda _found: launcher, text, count) if launcher else text
+    return _SUGGESTED.sub(lambda _match: launcher, text, count) if launcher else text
 
 
 def _write_error(text: str) -> None:

@@ -21,7 +21,7 @@ OTHER_GROUPS = (
     *("group", "host", "identity", "invitation", "lab", "market", "mirror", "moves", "poster"),
     *("pub", "radio", "reach", "room", "rooms", "service", "shares", "tag", "token"),
 )
-"""The other commands with subcommands, which it names."""
+"""The other commands with subcommands, which ``lichen --help`` only names."""
 SUMMARY_CHARACTERS_MAX = 200
 
 
@@ -30,7 +30,7 @@ def write_everyday(formatter: click.HelpFormatter) -> None:
     tree = whole_tree()
     with formatter.section(_("Everyday commands")):
         formatter.write_dl([(name, tree.summaries[name]) for name in EVERYDAY])
-    installed = [name for name, place in tree.commands.items() if not place.is_built_in]
+    installed = [name for name, location in tree.commands.items() if not location.is_built_in]
     with formatter.section(_("Other groups of commands")):
         _write_names(formatter, sorted({*OTHER_GROUPS, *installed} - {*EVERYDAY}))
     _write_errors(formatter)
@@ -54,17 +54,17 @@ def summaries(context: click.Context) -> dict[str, str]:
 
 def group_summaries(group: click.Group, context: click.Context) -> dict[str, str]:
     """Return the first sentence of each subcommand that is not hidden."""
-    inner = {name: group.get_command(context, name) for name in group.list_commands(context)}
+    subcommands = {name: group.get_command(context, name) for name in group.list_commands(context)}
     return {
-        name: each.get_short_help_str(SUMMARY_CHARACTERS_MAX)
-        for name, each in inner.items()
-        if each and not each.hidden
+        name: subcommand.get_short_help_str(SUMMARY_CHARACTERS_MAX)
+        for name, subcommand in subcommands.items()
+        if subcommand and not subcommand.hidden
     }
 
 
 def _rows(context: click.Context, listed: dict[str, str]) -> Iterator[tuple[str, str]]:
-    for name, words in listed.items():
-        yield name, words
+    for name, summary in listed.items():
+        yield name, summary
         assert isinstance(context.command, click.Group), "only groups list commands"
         with suppress(ApiError):  # an installed app's broken command says so when it is run
             if command := context.command.get_command(context, name):

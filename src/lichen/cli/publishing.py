@@ -75,8 +75,8 @@ def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:
     If the command is refused, the text is echoed to standard error, unless ``is_secret``.
     """
     if sys.stdin.isatty():
-        words = _("Reading from the terminal; end with {keys}.")
-        sys.stderr.write(words.format(keys=END_OF_INPUT) + "\n")
+        template = _("Reading from the terminal; end with {keys}.")
+        sys.stderr.write(template.format(keys=END_OF_INPUT) + "\n")
     data = sys.stdin.buffer.read(BATCH_BYTES_MAX + 1)
     if not is_secret:
         click.get_current_context().meta[PIPED] = data
@@ -106,8 +106,8 @@ def _encoding_error(error: TextError, encoding: str | None) -> ApiError:
         "iconv -f NAME -t UTF-8 FILE"
     )
     if not error.line:
-        words = _("Standard input is not text in {name}.")
-        return usage_error(words.format(name=encoding or "UTF-8"), convert)
+        template = _("Standard input is not text in {name}.")
+        return usage_error(template.format(name=encoding or "UTF-8"), convert)
     if not error.looks_like:
         return usage_error(_("Line {line} is not UTF-8.").format(line=error.line), convert)
     return usage_error(
@@ -129,10 +129,10 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
     message = member(result, "message")
     if message is not None:
         out.value(answer, text_member(message, "key"))
-        words = _("Published as your message number {sequence}.")
+        template = _("Published as your message number {sequence}.")
         if isinstance(member(message, "value", "content"), str):
-            words = _("Encrypted and published as your message number {sequence}.")
-        out.info(words.format(sequence=int(number_member(message, "value", "sequence"))))
+            template = _("Encrypted and published as your message number {sequence}.")
+        out.info(template.format(sequence=int(number_member(message, "value", "sequence"))))
         if next_step:
             out.info(next_step)
     elif member(result, "already"):
@@ -172,31 +172,34 @@ async def attach_files(
         request = AttachFile(str(file.absolute()), is_private, description or "")
         attached.append(await request.call(client))
         _warn_about(out, file, attached[-1])
-    has_location = any(each.has_location for each in attached)
+    has_location = any(attachment.has_location for attachment in attached)
     if has_location and not is_dry_run and _is_declined(out):
         raise ApiError(
             Exit.REFUSED.slug,
             _("You chose not to publish the location."),
             _("Export the file without its location, and attach that."),
         )
-    return with_links(text, [each.markdown for each in attached])
+    return with_links(text, [attachment.markdown for attachment in attached])
 
 
 def _warn_about(out: Output, file: Path, attached: "AttachedFile") -> None:
     """Warn if an attached file has a location or was converted to PDF."""
     name = attached.name
     if attached.has_location:
-        words = _(
+        template = _(
             "{name} says where it was recorded. Whoever gets the file can read that location."
         )
-        out.alert(words.format(name=name))
+        out.alert(template.format(name=name))
     elif name.endswith(".pdf") and not file.name.endswith(".pdf"):
-        words = _("This scan has several pages. All of them are attached, as {name}.")
-        out.alert(words.format(name=name))
+        template = _("This scan has several pages. All of them are attached, as {name}.")
+        out.alert(template.format(name=name))
 
 
 def _is_declined(out: Output) -> bool:
-    """Return whether the user declines. Asks on the terminal even if input was piped."""
+    """Return whether the user declines to publish a location; False if nobody can be asked.
+
+    Asks on the terminal even if input was piped.
+    """
     if out.is_json or not out.is_error_tty:
         return False
     yes = _("yes").casefold()

@@ -70,7 +70,7 @@ async def block_and_remove(
     async with session.client() as client:
         feed, names = await resolve_id(client, who, FEED), Names(client)
         preview = await _PreviewRemoval(feed).call(client)
-        people = [each for tie in preview.affected for each in tie.people[:NAMED_MAX]]
+        people = [person for tie in preview.affected for person in tie.people[:NAMED_MAX]]
         await names.learn([feed, *people])
     if not (out.is_json and is_sure) or is_dry_run:
         out.value(preview, "\n".join(_lines(preview, names, is_private=is_private)))

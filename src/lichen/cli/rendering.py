@@ -76,10 +76,10 @@ async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -
 
 
 async def _render_message(item: JsonValue, names: Names, out: Output) -> str:
-    words, line_break, text = _render_content(item, names).partition("\n")
+    summary, line_break, text = _render_content(item, names).partition("\n")
     if member(item, "deleted"):
         line_break = ""
-    head = _render_header(item, words, names, out)
+    head = _render_header(item, summary, names, out)
     if not line_break:
         return head
     return f"{head}\n{await render_text(text, names)}\n"
@@ -93,8 +93,8 @@ async def render_text(text: str, names: Names, prefix: str = INDENT) -> str:
     from lichen.text.emoji import with_emoji  # noqa: PLC0415 (most commands show no post)
     from lichen.text.names import split_mentions  # noqa: PLC0415
 
-    shown, mentions = split_mentions(safe_block(with_emoji(text)).strip("\n"))
-    lines = [prefix + line for line in shown.split("\n")]
+    plain_text, mentions = split_mentions(safe_block(with_emoji(text)).strip("\n"))
+    lines = [prefix + line for line in plain_text.split("\n")]
     return "\n".join([*lines, *await names.mention_notes(mentions)])
 
 
@@ -110,7 +110,7 @@ def written_ms(item: JsonValue) -> float:
     )
 
 
-def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> str:
+def _render_header(item: JsonValue, summary: str, names: Names, out: Output) -> str:
     notes = {
         _("not checked yet"): member(item, "audited") is False,
         _("edited"): member(item, "edited"),
@@ -122,7 +122,7 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
             out.style(local_time(written_ms(item)), "dim"),
             *(out.style(note, "dim") for note, is_so in notes.items() if is_so),
             out.style(names.name(text_member(item, "value", "author")), "bold"),
-            safe_line(words),
+            safe_line(summary),
             out.style(short_id(text_member(item, "key")), "dim"),
         ]
     )
@@ -149,14 +149,14 @@ def _render_content(item: JsonValue, names: NameLookup) -> str:
     if isinstance(content, str):
         return _("private")
     type_name = text_member(content, "type")
-    place = find_line(type_name)
+    location = find_line(type_name)
     text = ""
-    if place is not None and isinstance(content, dict):
+    if location is not None and isinstance(content, dict):
         try:
-            render = cast("LineRenderer", place.load())
+            render = cast("LineRenderer", location.load())
             text = render(content, text_member(item, "value", "author"), names)
         except Exception as error:  # noqa: BLE001 (one bad message must not hide the others)
-            _log_failure(place.app, type(error).__name__)
+            _log_failure(location.app, type(error).__name__)
     return text or safe_line(type_name, 40) or _("message")
 
 

@@ -77,14 +77,14 @@ def _has_wrong_arguments(error: ApiError) -> bool:
 def _piped_text(context: click.Context) -> str:
     """Return the input of a refused command, or "" if it is too long or binary."""
     data: bytes = context.meta.get(PIPED, b"")
-    given = context.params
-    is_piped = "encoding" in given and "-" in (given.get("text"), given.get("description"))
+    params = context.params
+    is_piped = "encoding" in params and "-" in (params.get("text"), params.get("description"))
     if is_piped and PIPED not in context.meta and not sys.stdin.isatty():
         data = sys.stdin.buffer.read(BATCH_BYTES_MAX + 1)
     if len(data) > BATCH_BYTES_MAX:
         return ""
     try:
-        return decode_text(data, given.get("encoding"))
+        return decode_text(data, params.get("encoding"))
     except LookupError, TextError:
         return "" if b"\0" in data else data.decode("utf-8", "surrogateescape")
 

@@ -91,25 +91,25 @@ class Session:
 
     def save_to_config(self, name: str, value: JsonValue) -> None:
         """Update the config file when the running peer saves a setting."""
-        if any(name == each.name for each in START):
+        if any(name == setting.name for setting in START):
             try:
                 self.reconfigure(name, LAN_WORDS[str(value)] if name == "lan" else plain(value))
             except ApiError as error:
-                words = _("The next start may undo this change of {name}.").format(name=name)
-                self.out.alert(f"{words} {error.translate(WORDS)[0]}")
+                warning = _("The next start may undo this change of {name}.").format(name=name)
+                self.out.alert(f"{warning} {error.translate(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data folder. Raises ApiError."""
         from lichen.node.runtime.home import Settings  # noqa: PLC0415
 
         known = set(Settings.__struct_fields__)
-        given = self.given(home)
-        given |= {
-            "lan": LAN_MODES.get(str(given.get("lan"))),
-            "is_metered": given.get("metered"),
-            "uses_pubs": given.get("pubs"),
+        values = self.given(home)
+        values |= {
+            "lan": LAN_MODES.get(str(values.get("lan"))),
+            "is_metered": values.get("metered"),
+            "uses_pubs": values.get("pubs"),
         }
-        return msgspec.convert({key: given[key] for key in given.keys() & known}, Settings)
+        return msgspec.convert({key: values[key] for key in values.keys() & known}, Settings)
 
     @asynccontextmanager
     async def client(self) -> "AsyncIterator[Client]":
@@ -130,7 +130,7 @@ class Session:
             warn_if_retired(self.out, self.home)
 
     def _attended(self, client: "Client") -> "Client":
-        """Return a client that asks if a person is at the terminal, or else the same one."""
+        """Wrap the client in an ``AttendedClient`` if a person is at the terminal."""
         if not is_attended(self.out):
             return client
         from lichen.cli.attended import AttendedClient  # noqa: PLC0415 (not for scripts)
@@ -199,14 +199,16 @@ async def connect(home: "Home", settings: "Settings") -> "AsyncIterator[Client]"
 
 @contextmanager
 def explaining_silence(out: Output) -> Iterator[None]:
-    """Say so if a block, which makes the first call to a running peer, takes long.
+    """Warn if the block, which makes the first call to a running peer, takes long.
 
     The system accepts connections for a process that is suspended, so connecting proves nothing.
     """
     import asyncio  # noqa: PLC0415 (not for --help)
 
-    words = _("Waiting for the running Lichen, which does not answer. It may be busy or suspended.")
-    timer = asyncio.get_running_loop().call_later(UNANSWERED_S, out.alert, words)
+    warning = _(
+        "Waiting for the running Lichen, which does not answer. It may be busy or suspended."
+    )
+    timer = asyncio.get_running_loop().call_later(UNANSWERED_S, out.alert, warning)
     try:
         yield
     finally:

@@ -86,14 +86,14 @@ class Setting(NamedTuple):
 
     def option(self) -> click.Option:
         """Return the option for a command."""
-        words = f"{self.help} [{self.variable}]"
+        help_text = f"{self.help} [{self.variable}]"
         if self.metavar:
-            return click.Option([self.flag], type=self.type, metavar=self.metavar, help=words)
+            return click.Option([self.flag], type=self.type, metavar=self.metavar, help=help_text)
         return click.Option(
             [f"{self.flag}/--no-{self.flag[2:]}"],
             default=None,
             callback=lambda _ctx, _param, on: None if on is None else self.parse(str(on)),
-            help=words,
+            help=help_text,
         )
 
     def parse(self, text: str) -> object:
@@ -238,6 +238,6 @@ def chosen(
     """Return each setting's value: the command's flag, the group's flag, the variable, None."""
     flags = {name: value for name, value in (*group.items(), *own.items()) if value is not None}
     return {
-        each.name: flags[each.name] if each.name in flags else each.from_environment()
-        for each in settings
+        setting.name: flags[setting.name] if setting.name in flags else setting.from_environment()
+        for setting in settings
     }

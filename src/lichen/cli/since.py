@@ -32,7 +32,7 @@ class Since(NamedTuple):
 
     def keep(self, items: Iterable[JsonValue], field: str) -> list[JsonValue]:
         """Return the items that are shown. ``field`` is the key of their timestamp."""
-        return [each for each in items if self.includes(number_member(each, field))]
+        return [item for item in items if self.includes(number_member(item, field))]
 
     def holds(self, ms: float) -> bool:
         """Do the same as ``includes``."""
@@ -53,13 +53,13 @@ class Since(NamedTuple):
         """
         if self.ms is None:
             return await read(asked)
-        cursor, place = ("after", "id") if "after" in asked else ("before", "receivedNo")
+        cursor, cursor_field = ("after", "id") if "after" in asked else ("before", "receivedNo")
         limit, asked = int(number_member(asked, "limit")), {**asked, "limit": PAGE_MAX}
-        found: list[JsonValue] = []
-        while len(found) < limit and (page := await read(asked)):
-            found += self.keep(page, field)
-            asked[cursor] = member(page[-1], place)
-        return found[:limit]
+        items: list[JsonValue] = []
+        while len(items) < limit and (page := await read(asked)):
+            items += self.keep(page, field)
+            asked[cursor] = member(page[-1], cursor_field)
+        return items[:limit]
 
     @overload
     async def page[Item](
@@ -79,10 +79,10 @@ class Since(NamedTuple):
             asked = dict(zip(method.__struct_encode_fields__, structs.astuple(method), strict=True))
             kind: Any = type(method)
             page = await self.page(client, kind.METHOD, asked, field)
-            return [convert(each, result_type(kind)) for each in page]
+            return [convert(item, result_type(kind)) for item in page]
 
         async def read(options: Asked) -> list[JsonValue]:
-            return [each async for each in client.source(method, options)]
+            return [item async for item in client.source(method, options)]
 
         return await self.fill(read, dict(asked), field)
 
@@ -95,11 +95,11 @@ def parse_since(text: str, now_s: float) -> float:
     try:
         moment = times.parse_past(text, moment_at(now_s, times.local_zone().rules))
     except ApiError as error:
-        words = _("Examples: {examples}").format(examples=examples)
-        raise click.BadParameter(f"{WORDS.translate(error.message)} {words}") from error
+        hint = _("Examples: {examples}").format(examples=examples)
+        raise click.BadParameter(f"{WORDS.translate(error.message)} {hint}") from error
     if moment is None:
-        words = _("{value} is not a time. Examples: {examples}")
-        raise click.BadParameter(words.format(value=text, examples=examples))
+        template = _("{value} is not a time. Examples: {examples}")
+        raise click.BadParameter(template.format(value=text, examples=examples))
     return max(0.0, 1000 * moment.timestamp())
 
 

@@ -43,12 +43,12 @@ class NonBlockingStderr(io.TextIOBase):
         """Write as much of a text as fits without blocking."""
         with self._lock:
             if self._dropped:
-                words = ngettext(
+                template = ngettext(
                     "{count} line was dropped because the output was not being read.",
                     "{count} lines were dropped because the output was not being read.",
                     self._dropped,
                 )
-                if self._put("\n" + words.format(count=self._dropped) + "\n"):
+                if self._put("\n" + template.format(count=self._dropped) + "\n"):
                     self._dropped = 0
             # At four bytes per character, a piece still fits into any writable pipe.
             pieces = range(0, len(text), PIECE_BYTES // 4)

@@ -73,8 +73,8 @@ def similar_subcommands(group: str, typed: str, names: Collection[str]) -> list[
 def similar_options(typed: str, context: click.Context) -> list[str]:
     """Return the flags that an unknown one probably means."""
     params = context.command.get_params(context)
-    shown = (each for each in params if isinstance(each, click.Option) and not each.hidden)
-    flags = [flag for each in shown for flag in (*each.opts, *each.secondary_opts)]
+    options = (param for param in params if isinstance(param, click.Option) and not param.hidden)
+    flags = [flag for option in options for flag in (*option.opts, *option.secondary_opts)]
     if OPTION_MEANINGS.get(typed) in flags:
         return [OPTION_MEANINGS[typed]]
     names = [flag[2:] for flag in flags if flag.startswith("--")]
@@ -84,12 +84,12 @@ def similar_options(typed: str, context: click.Context) -> list[str]:
 def similar_names(typed: str, names: Collection[str]) -> list[str]:
     """Return the names of which ``typed`` is another case, the plural, the start or a slip."""
     word = typed.lower()
-    found = (
+    matches = (
         [name for name in names if word in {name, f"{name}s"}]
         or [name for name in names if len(word) > 3 and name.startswith(word)]
         or [name for name in names if _is_mistyped(word, name)]
     )
-    return found if len(found) <= SUGGESTIONS_MAX else []
+    return matches if len(matches) <= SUGGESTIONS_MAX else []
 
 
 def _is_mistyped(word: str, name: str) -> bool:

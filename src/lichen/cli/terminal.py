@@ -44,7 +44,7 @@ def safe_line(text: str, cells_max: int = 0) -> str:
 
 def escape_controls(text: str) -> str:
     """Replace control characters with JSON escapes. A JSON text keeps its value."""
-    return _CONTROL.sub(lambda found: json.dumps(found[0])[1:-1], text)
+    return _CONTROL.sub(lambda match: json.dumps(match[0])[1:-1], text)
 
 
 def cut(line: str, cells_max: int) -> str:
@@ -52,13 +52,13 @@ def cut(line: str, cells_max: int) -> str:
     from lichen.text.lines import cell_width  # noqa: PLC0415 (not for --help)
 
     used = 0
-    kept = 0
-    for place, char in enumerate(line):
+    cut_at = 0
+    for index, char in enumerate(line):
         if used <= cells_max - 1:
-            kept = place
+            cut_at = index
         used += cell_width(char)
         if used > cells_max:
-            return line[:kept].rstrip() + ELLIPSIS
+            return line[:cut_at].rstrip() + ELLIPSIS
     return line
 
 

@@ -19,7 +19,10 @@ from lichen.node.errors import ApiError
 from lichen.words import add_locale
 
 OURS = "lichen.program"
-"""Its commands are declared like those of an app. It also stands for those of the features."""
+"""The package of the program's own commands, which are declared like those of an app.
+
+It is also the ``Location.app`` of the features' commands.
+"""
 LAST = ("poster", "room", "pub", "backup", "restore", "allow-publishing", "blob")
 """The help lists these commands after those of the features."""
 
@@ -37,7 +40,7 @@ class Location(NamedTuple):
 
     @property
     def is_built_in(self) -> bool:
-        """Return whether it comes with Lichen."""
+        """Return whether the command or renderer comes with Lichen."""
         return self.app in {OURS, *PACKAGES}
 
     def load(self) -> object:
@@ -87,7 +90,9 @@ class Tree:
 
         for feature in load_features():
             sections = {
-                _(title): {name: (module, _(words)) for name, (module, words) in section.items()}
+                _(title): {
+                    name: (module, _(summary)) for name, (module, summary) in section.items()
+                }
                 for title, section in feature.commands.items()
             }
             self._add(OURS, f"lichen.features.{feature.name}", Commands(sections))
@@ -96,35 +101,37 @@ class Tree:
                 if name in listed:
                     listed[name] = listed.pop(name)
 
-    def _add(self, app: str, base: str, brought: Commands) -> None:
+    def _add(self, app: str, base: str, declared: Commands) -> None:
         commands = {
             name: _place(app, base, inner, f"{name}_command")
-            for section in brought.sections.values()
-            for name, (inner, _words) in section.items()
+            for section in declared.sections.values()
+            for name, (inner, _summary) in section.items()
         }
         lines = {
-            name: _place(app, base, inner, f"{name}_line") for name, inner in brought.lines.items()
+            name: _place(app, base, inner, f"{name}_line") for name, inner in declared.lines.items()
         }
-        kept = {
+        taken_commands = {
             name: self.commands[name]
             for name in commands.keys() & self.commands.keys()
             if not (name in NEW_NAMES and self.commands[name].is_built_in)
         }
-        _refuse_taken(commands, kept, _("{app} has a command {name}, too"))
-        taken = {name: place for name, place in self.lines.items() if name not in FOREIGN_TYPES}
-        _refuse_taken(lines, taken, _("{app} tells messages of type {name}, too"))
+        _refuse_taken(commands, taken_commands, _("{app} has a command {name}, too"))
+        taken_lines = {
+            name: location for name, location in self.lines.items() if name not in FOREIGN_TYPES
+        }
+        _refuse_taken(lines, taken_lines, _("{app} tells messages of type {name}, too"))
         for name in commands.keys() & self.commands.keys():
             for section in self.sections.values():
                 section.pop(name, None)
         self.commands |= commands
         self.lines |= lines
-        self._add_help(brought)
+        self._add_help(declared)
 
-    def _add_help(self, brought: Commands) -> None:
+    def _add_help(self, declared: Commands) -> None:
         last = next(reversed(self.sections), None)
-        for title, section in brought.sections.items():
-            texts = {name: words for name, (_inner, words) in section.items()}
-            first = {name: texts[name] for name in brought.first if name in texts}
+        for title, section in declared.sections.items():
+            texts = {name: summary for name, (_inner, summary) in section.items()}
+            first = {name: texts[name] for name in declared.first if name in texts}
             self.sections[title] = first | self.sections.get(title, {}) | texts
         if last is not None:
             # The catch-all section stays last, after those that apps add.
@@ -136,10 +143,10 @@ def _place(app: str, base: str, module: str, name: str) -> Location:
     return Location(app, f"{base}.{module}", re.sub(r"\W", "_", name))
 
 
-def _refuse_taken(new: dict[str, Location], known: dict[str, Location], words: str) -> None:
+def _refuse_taken(new: dict[str, Location], known: dict[str, Location], template: str) -> None:
     for name in new:
         if name in known:
-            raise NameTakenError(words.format(app=known[name].app, name=name))
+            raise NameTakenError(template.format(app=known[name].app, name=name))
 
 
 def _describe_error(app: str, error: Exception) -> str:
@@ -147,10 +154,10 @@ def _describe_error(app: str, error: Exception) -> str:
 
     reason = str(error) if isinstance(error, NameTakenError) else f"{type(error).__name__}: {error}"
     if can_load(app):
-        words = _("The app {package} runs, but has commands that cannot be loaded: {reason}")
+        template = _("The app {package} runs, but has commands that cannot be loaded: {reason}")
     else:
-        words = _("The app {package} is left out, for it cannot be loaded: {reason}")
-    return words.format(package=app, reason=reason)
+        template = _("The app {package} is left out, for it cannot be loaded: {reason}")
+    return template.format(package=app, reason=reason)
 
 
 @cache
@@ -191,12 +198,12 @@ def broken_commands() -> list[str]:
         return []
     tree = whole_tree()
     errors = dict(tree.errors)
-    for place in (*tree.commands.values(), *tree.lines.values()):
-        if place.app in running:
+    for location in (*tree.commands.values(), *tree.lines.values()):
+        if location.app in running:
             try:
-                place.load()
+                location.load()
             except ApiError as error:
-                errors[place.app] = error.message
+                errors[location.app] = error.message
     return [errors[app] for app in running if app in errors]
 
 
@@ -204,9 +211,9 @@ def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
     if name in NEW_NAMES:
         return whole_tree().commands[name]
-    named = f"lichen.apps.{name}"
+    namesake_app = f"lichen.apps.{name}"
     # The first app has the commands that are used most, such as ``post`` and ``home``.
-    for tree in _growing_trees(named if named in PACKAGES else PACKAGES[0]):
+    for tree in _growing_trees(namesake_app if namesake_app in PACKAGES else PACKAGES[0]):
         if name in tree.commands:
             return tree.commands[name]
     return None

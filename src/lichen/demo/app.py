@@ -20,8 +20,10 @@ async def open_demo(folder: Path, open_web: OpenWeb, web_port: int = 0) -> Async
     apps = (*all_apps(), pages.app)
     peers = Neighbourhood(folder, apps, open_web)
     async with peers.running():
-        optional = (place for app in apps for place in app.places if place.used)
-        peers.visitor.store.local.set_setting(PLACES.name, {it.path: True for it in optional})
+        optional_places = (place for app in apps for place in app.places if place.used)
+        peers.visitor.store.local.set_setting(
+            PLACES.name, {place.path: True for place in optional_places}
+        )
         await peers[VISITOR].web_app(web_port)
         pages.tour = Tour(peers)
         yield pages.tour

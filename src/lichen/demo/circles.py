@@ -32,7 +32,7 @@ class AnsweredPledge(Struct, frozen=True):
     circle_id: MsgId
     id: MsgId
     copy_ids: dict[str, MsgId]
-    """By the name of the steward who has passed the pledge down."""
+    """The id of each copy, by the name of the steward who has passed the pledge down."""
     copies_end_s: int
 
 

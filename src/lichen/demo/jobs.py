@@ -80,12 +80,12 @@ class Job:
         self._changes.notify()
 
     def waits(self) -> Iterator[Need | Obstacle]:
-        """Yield what it waits for now, also through other jobs."""
-        for each in self._waits:
-            yield from each.waits() if isinstance(each, Job) else [each]
+        """Yield what the job waits for now, directly or through other jobs."""
+        for wait in self._waits:
+            yield from wait.waits() if isinstance(wait, Job) else [wait]
 
     async def result(self) -> None:
-        """Wait for its end. Raises its ApiError."""
+        """Wait until the job has ended. Raises its ApiError if it failed."""
         if self.is_running:
             with waiting_for(self):
                 await self._changes.until(lambda: not self.is_running)

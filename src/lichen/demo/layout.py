@@ -15,7 +15,7 @@ from lichen.web.veins import curve_path, direction_at, point_at, vein_path
 BEND = 0.13
 """How far a line swings to each side, as a share of its length."""
 ARC = 0.25
-"""The same for a tunnel, which passes beside the links that carry it."""
+"""How far a tunnel's control points lie from its middle, as a share of its length."""
 LABEL_HEIGHT = 80
 """Enough for a name and an answer of three lines."""
 

@@ -66,23 +66,26 @@ class Links:
             relay.delay_s = DELAY_S
 
     def connections(self) -> dict[Pair, str | None]:
-        """Return the pairs that both report a connection; for a tunnel, with the peer between."""
-        names = {each.feed: each.name for each in self._computers.values()}
+        """Return the pairs of peers in which both report a connection to the other.
+
+        The value is the name of the peer that relays a tunnel, or None for a direct connection.
+        """
+        names = {computer.feed: computer.name for computer in self._computers.values()}
         reports = {(name, other): address for name, other, address in self._reports()}
-        found: dict[Pair, str | None] = {}
+        connections: dict[Pair, str | None] = {}
         for (name, other), address in reports.items():
             if (other, name) in reports:
                 between = room_of(address) or room_of(reports[other, name])
-                found[pair_of(name, other)] = names.get(between) if between else None
-        return found
+                connections[pair_of(name, other)] = names.get(between) if between else None
+        return connections
 
     def _reports(self) -> Iterator[tuple[str, str, str]]:
         """Yield each connection of each peer: both names and the address."""
-        names = {each.feed: each.name for each in self._computers.values()}
+        names = {computer.feed: computer.name for computer in self._computers.values()}
         for name, computer in self._computers.items():
-            for each in computer.service.shell.core.snapshot().peers if computer.service else ():
-                if each.peer in names:
-                    yield name, names[each.peer], each.address
+            for link in computer.service.shell.core.snapshot().peers if computer.service else ():
+                if link.peer in names:
+                    yield name, names[link.peer], link.address
 
     def is_cut(self, pair: Pair) -> bool:
         """Return whether a link's relay refuses connections."""

@@ -89,9 +89,11 @@ class Neighbourhood:
 
     async def _introduce(self, name: str) -> None:
         about = {"name": name + script.NAME_SUFFIX, "description": script.DESCRIPTIONS[name]}
-        friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
+        friends = [
+            friend for pair in script.FRIENDS if name in pair for friend in pair if friend != name
+        ]
         followed = [script.VISITOR] if name == script.STRANGER else friends
-        follows = [encode_follow(self[each].feed) for each in followed]
+        follows = [encode_follow(self[other].feed) for other in followed]
         async with self.use(name) as service:
             await service.publish([encode_profile(self[name].feed, {**about}), *follows])
 
@@ -171,8 +173,8 @@ class Neighbourhood:
                 await self.changes.until(lambda: reader in self.arrivals.of(item))
 
     async def catch_up(self, reader: str, *authors: str) -> None:
-        """Wait until a peer has all that some others have published by now."""
-        for item in [self.arrivals.newest(each) for each in authors]:
+        """Wait until ``reader`` has every message that ``authors`` have published so far."""
+        for item in [self.arrivals.newest(author) for author in authors]:
             await self.receive(reader, item)
 
     @asynccontextmanager
@@ -193,7 +195,7 @@ class Neighbourhood:
     async def ask_until[Result](
         self, name: str, request: Request[Result], is_so: Callable[[Result], object]
     ) -> None:
-        """Repeat a reading request whenever a peer's log has grown, until its result is right."""
+        """Repeat a reading request as the peer's log grows, until ``is_so`` accepts the result."""
         while True:
             async with self.use(name) as service:
                 grown = service.hub.growth()

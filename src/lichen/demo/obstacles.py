@@ -20,8 +20,8 @@ def find_obstacle(
     ``spared`` is a link that was cut on purpose, and is not proposed for mending.
     """
     routes = _Routes(peers, spared)
-    found = ([each] if isinstance(each, Obstacle) else routes.best(each) for each in waits)
-    fewest = min(found, key=len, default=None)
+    obstacle_lists = ([wait] if isinstance(wait, Obstacle) else routes.best(wait) for wait in waits)
+    fewest = min(obstacle_lists, key=len, default=None)
     return fewest[0] if fewest else None
 
 
@@ -46,7 +46,7 @@ class _Routes:
         if name in self._peers.arrivals.of(need.item):
             yield here
             return
-        others = (each for pair in self._pairs if name in pair for each in pair)
+        others = (end for pair in self._pairs if name in pair for end in pair)
         for other in others:
             if other not in route:
                 for further in self._extend(need, [*route, other]):
@@ -78,7 +78,9 @@ def _within_hops(service: Service) -> set[FeedId]:
     edges = service.shell.core.graph.edges
     near = {service.keyring.id}
     for _hop in range(service.hops_max):
-        near |= {feed for each in near for feed, edge in edges(each).items() if edge == FOLLOWS}
+        near |= {
+            feed for follower in near for feed, edge in edges(follower).items() if edge == FOLLOWS
+        }
     return near
 
 

@@ -42,7 +42,7 @@ class MapPages:
 
     def _scene(self, visit: Visit) -> tuple[int, Scene]:
         """Return the scene of a request and its number; by default the one shown last."""
-        scenes = {str(number): each for number, each in enumerate(self.tour.scenes, 1)}
+        scenes = {str(number): scene for number, scene in enumerate(self.tour.scenes, 1)}
         number = visit.query.get("scene", self._last_scene)
         # The map has no JSON twin: showing a scene can switch a neighbour on.
         if number not in scenes or visit.is_twin or not self._is_visitor(visit):
@@ -62,13 +62,13 @@ class MapPages:
         if "live" not in visit.query:  # an update in another tab is no choice of the visitor
             self._turn_to(number)
         chosen = _chosen_peer(visit, scene)
-        seen = await take_snapshot(self.tour, scene)
+        snapshot = await take_snapshot(self.tour, scene)
         data = {
             "number": number,
-            "titles": [each.title for each in self.tour.scenes],
+            "titles": [listed_scene.title for listed_scene in self.tour.scenes],
             "scene": scene,
-            "seen": seen,
-            "version": digest_of(repr(seen)),
+            "seen": snapshot,
+            "version": digest_of(repr(snapshot)),
             "chosen": chosen,
             "route": peers.arrivals.route(scene.traced, chosen) if scene.traced else [],
             "feeds": {name: peers[name].feed for name in script.EVERYBODY},

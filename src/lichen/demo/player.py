@@ -68,8 +68,8 @@ class ScriptPlayer:
         await self.opening.result()
         await peers.act(VISITOR, SetBookmark(self._threads["welcome"][0]))
         await peers.act(VISITOR, Subscribe("weather"))
-        for name, named, nickname in script.OLD_NICKNAMES:
-            await peers.act(name, SetName(peers[named].feed, nickname))
+        for name, subject, nickname in script.OLD_NICKNAMES:
+            await peers.act(name, SetName(peers[subject].feed, nickname))
         for name, mirrored in script.MIRRORS.items():
             await peers.act(name, mirror.Add([peers[mirrored].feed]))
         await self._open_account()

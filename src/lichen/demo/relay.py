@@ -10,7 +10,7 @@ CHUNKS_MAX = 256
 """The chunks that wait in one direction. Beyond that, the sender has to wait."""
 
 Chunks = asyncio.Queue[tuple[float, bytes]]
-"""Each with the time at which it is due. An empty one ends the stream."""
+"""A queue of data, each chunk with the time at which it is due. An empty chunk ends the stream."""
 
 
 class Relay:
@@ -31,8 +31,8 @@ class Relay:
     def cut(self) -> None:
         """End all connections, and refuse new ones while ``is_cut`` is set."""
         self.is_cut = True
-        for each in self._connections:
-            each.cancel()
+        for connection in self._connections:
+            connection.cancel()
 
     async def close(self) -> None:
         """Stop listening, and end all connections."""

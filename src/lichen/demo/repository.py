@@ -43,7 +43,10 @@ class Repository:
         self.setup = peers.jobs.start(self._publish_past())
 
     async def require(self) -> None:
-        """Wait until it exists. If git was missing, it may have been installed since."""
+        """Wait until the repository exists.
+
+        A setup that failed before creating it is started again: git may have been installed since.
+        """
         if self.setup.error and not self.id:
             self.setup = self._peers.jobs.start(self._publish_past())
         await self.setup.result()
@@ -77,7 +80,7 @@ class Repository:
                 refs = {f"refs/heads/{commit.branch}": sha.decode().strip()}
                 pushed = await publish_push(peer, repo, path, refs)
             updates = (await open_mirror(peer, repo)).lineage[-1].updates
-        (update,) = (each for each in updates if each.key in pushed.published)
+        (update,) = (update for update in updates if update.key in pushed.published)
         return Pack(Item(name, update.sequence), Item(name, update.packs[0].link))
 
     async def fetch(self, name: str, pack: Pack) -> None:
@@ -105,8 +108,8 @@ class Repository:
             await process.communicate()
             raise
         if process.returncode:
-            words = errors.decode("utf-8", "replace")
-            raise ApiError("failed", N_("Git could not clone the repository."), words)
+            error_text = errors.decode("utf-8", "replace")
+            raise ApiError("failed", N_("Git could not clone the repository."), error_text)
 
 
 def _encode_commit(author: str, commit: script.Commit, parent: str | None) -> bytes:

@@ -54,7 +54,10 @@ FRIENDS = (
     ("Parmelia", "Peltigera"),
     ("Lobaria", "Peltigera"),
 )
-"""Mutual follows. Any two of these have a common friend, so each stores the feeds of all."""
+"""Mutual follows.
+
+Any two peers in this list have a common friend, so each stores all their feeds.
+"""
 LINKS = (
     (VISITOR, "Cladonia"),
     (VISITOR, "Usnea"),
@@ -157,7 +160,7 @@ THINGS = (
 """What is offered within the street."""
 NOTICE = "Wet paint on the gate. Do not settle there."
 TASKS = {"Sweep the leaves off the wall": ("Usnea", "Parmelia"), "Count the raindrops": ()}
-"""Who, besides the steward, says that each is still needed."""
+"""For each task, the members besides the steward who say that it is still needed."""
 PLEDGE = Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}")
 PLEDGE_AGAIN = "The ivy has grown back"
 POLLS = (
@@ -196,7 +199,7 @@ CIRCLES = {
 }
 """For each steward of a public circle, its name and other members."""
 WIDER_CIRCLE = "The valley"
-"""The circle in which both have a seat."""
+"""The name of the circle in which both ``CIRCLES`` have a seat."""
 WIDER_PLEDGE = Ask(
     "pledge",
     "Cover the new boulder",
@@ -219,13 +222,16 @@ DEAL_ANSWERS = {
 }
 """A neighbour's responses to each step of the visitor, as far as the deal allows them."""
 OLD_NICKNAMES = (("Cladonia", "Usnea", "Beardy"), ("Xanthoria", "Usnea", "Old Tangle"))
-"""Who has called whom what, before the visitor comes."""
+"""The nicknames given before the visitor comes, as ``(giver, subject, nickname)``."""
 NICKNAMED = "Peltigera"
 NICKNAMES = (
     {"Parmelia": "Pelly", "Xanthoria": "Pelly", "Lobaria": "Little one"},
     {"Parmelia": "Tiger", "Xanthoria": "Tiger", "Lobaria": "Puppy"},
 )
-"""Who gives which name, in turns. The visitor follows both of those who agree."""
+"""Who gives ``NICKNAMED`` which name; the runs of the scene alternate between these sets.
+
+The visitor follows both neighbours who agree on a name.
+"""
 INSULT = "You are only mould, and I will eat you."
 SELLER = "Parmelia"
 BICYCLE = AddOffer(title="Blue bicycle", price="3 h")

@@ -72,7 +72,7 @@ async def take_snapshot(tour: Tour, scene: Scene) -> Snapshot:
         status=status,
         further_button=scene.further_button(),
         steps_done=scene.steps_done,
-        played=[each.is_played for each in tour.scenes],
+        played=[tour_scene.is_played for tour_scene in tour.scenes],
     )
 
 
@@ -102,7 +102,7 @@ def _follows(peers: Neighbourhood) -> dict[str, list[str]]:
 
 def _lines(peers: Neighbourhood, arrivals: dict[str, Arrival]) -> list[Line]:
     connections = peers.links.connections()
-    hops = {(each.sender, name) for name, each in arrivals.items()}
+    hops = {(arrival.sender, name) for name, arrival in arrivals.items()}
     return [
         Line(
             pair,
@@ -139,7 +139,7 @@ def _status_of_scene(tour: Tour, scene: Scene) -> Status | None:
     if waits or scene.is_running:
         return _waiting(tour, waits, scene.spared, N_("Messages are on their way…"))
     if setup := tour.unfinished_setup():
-        waits = [each for job in setup for each in job.waits()]
+        waits = [wait for job in setup for wait in job.waits()]
         return _waiting(tour, waits, None, N_("The neighbours are writing their first messages…"))
     return None
 

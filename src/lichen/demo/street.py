@@ -1,4 +1,4 @@
-"""The visitor's private circle: a chat, things to borrow, polls, and a pledge that lacks one."""
+"""The visitor's private circle: a chat, things to borrow, polls, and a pledge one promise short."""
 
 import asyncio
 import datetime as dt
@@ -33,8 +33,8 @@ class Street:
         await self._fill_board()
         await self._announce()
         await asyncio.gather(*map(self._answer_polls, script.ANSWERS))
-        for name, (place, text) in script.PROFILES.items():
-            await self._peers.act(name, api.SetProfile(self.circle, place=place, text=text))
+        for name, (house_number, text) in script.PROFILES.items():
+            await self._peers.act(name, api.SetProfile(self.circle, place=house_number, text=text))
         for name, offer in script.THINGS:
             await self._peers.act(name, replace(offer, circle=self.circle))
         await self._mark_read()
@@ -64,7 +64,7 @@ class Street:
 
     async def ask(self, poll: api.Ask) -> MsgId:
         """Let the steward open a poll of the script."""
-        options = [_with_date(each) for each in poll.options]
+        options = [_with_date(option) for option in poll.options]
         ask = replace(poll, options=options, until=_with_date(poll.until), circle=self.circle)
         self.polls[poll.kind] = (await self._peers.act(HOST, ask)).id
         return self.polls[poll.kind]
@@ -129,8 +129,8 @@ class Street:
         await self._peers.catch_up(VISITOR, *MEMBERS)
         visitor = self._peers.visitor
         peer = visitor.peer_for("groups")
-        for each in await asyncio.to_thread(summaries, peer):
-            mark_group_read(peer, each.group, visitor.store.log.last_no)
+        for summary in await asyncio.to_thread(summaries, peer):
+            mark_group_read(peer, summary.group, visitor.store.log.last_no)
 
     async def _say(self, name: str, text: str, *heard: str) -> None:
         await self._peers.act(name, WriteToGroup(self.group, text=text), *heard)

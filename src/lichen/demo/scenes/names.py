@@ -44,8 +44,8 @@ class Nicknames(Scene):
         names = (await ask(service, NamesOf(self._subject))).names
         if not names:
             return Reply(N_("no name known"))
-        shown = names[0]
-        nickname = clean_line(shown.name.removesuffix(script.NAME_SUFFIX), NAME_CHARACTERS_MAX)
+        used_name = names[0]
+        nickname = clean_line(used_name.name.removesuffix(script.NAME_SUFFIX), NAME_CHARACTERS_MAX)
         nickname = nickname.replace(" ", "\N{NO-BREAK SPACE}")  # the line breaks before it
         if name == script.VISITOR:
             # Translators: follows "You".
@@ -53,19 +53,19 @@ class Nicknames(Scene):
         else:
             text = N_("says “{nickname}”", nickname=nickname)
         page = f"/people/{segment_of(self._subject)}"
-        return Reply(text, self._tone(shown), self._reason(shown), page)
+        return Reply(text, self._tone(used_name), self._reason(used_name), page)
 
-    def _tone(self, shown: UsedName) -> Tone:
-        if self._subject in shown.by:
+    def _tone(self, used_name: UsedName) -> Tone:
+        if self._subject in used_name.by:
             return "moss"
-        return "sky" if shown.count > 1 else "berry"
+        return "sky" if used_name.count > 1 else "berry"
 
-    def _reason(self, shown: UsedName) -> str:
-        if shown.source in {"private", "mine"}:
+    def _reason(self, used_name: UsedName) -> str:
+        if used_name.source in {"private", "mine"}:
             return N_("This peer gave the name itself.")
-        if shown.source == "owner":
+        if used_name.source == "owner":
             return N_("Her own name: no two people whom this peer follows agree on another.")
-        names = ", ".join(sorted(filter(None, map(self.peers.name_of, shown.by))))
-        if shown.source == "circle":
+        names = ", ".join(sorted(filter(None, map(self.peers.name_of, used_name.by))))
+        if used_name.source == "circle":
             return N_("This peer follows people who agree on it: {names}.", names=names)
         return N_("This peer has not heard her own name, only that from {names}.", names=names)

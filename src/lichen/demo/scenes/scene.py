@@ -24,7 +24,7 @@ class Reply(msgspec.Struct, frozen=True):
     tone: Tone = "plain"
     reason: str = ""
     page: str = "/"
-    """Where the peer's own app shows the same."""
+    """The path of the page on which the peer's own web app shows this answer."""
 
 
 class Button(msgspec.Struct, frozen=True):
@@ -125,7 +125,7 @@ class Scene(ABC):
         if self.job and self.job.is_running:
             return list(self.job.waits())
         needs = (Need(name, item) for name in self.audience() for item in self.news)
-        return [each for each in needs if each.reader not in self.peers.arrivals.of(each.item)]
+        return [need for need in needs if need.reader not in self.peers.arrivals.of(need.item)]
 
     async def reply(self, name: str, service: Service) -> Reply:
         """Ask a running peer; by default, whether it stores the traced item and who sent that."""

@@ -107,8 +107,8 @@ class Pledge(Scene):
         if _has_ended(poll):
             key = await self._street.ask(replace(script.PLEDGE, title=script.PLEDGE_AGAIN))
             poll = await peers.act(VISITOR, GetPoll(key), HOST)
-        given = {row.author for row in poll.answers if row.is_counted and not row.is_withdrawn}
-        missing = [name for name in MEMBERS if peers[name].feed not in given]
+        pledgers = {row.author for row in poll.answers if row.is_counted and not row.is_withdrawn}
+        missing = [name for name in MEMBERS if peers[name].feed not in pledgers]
         await self._street.require_members(*missing)
         pledge = AnswerPoll(poll.id, [0])
         if HOST in missing:

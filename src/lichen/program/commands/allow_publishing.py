@@ -77,8 +77,8 @@ async def _show_newest(session: Session) -> None:
     warning = unheard_words(identity.unheard) if identity.unheard else []
     lines = newest_words(identity.newest)
     if identity.newest:  # to compare with what another program shows
-        words = _("It is message number {sequence}, with the id {key}")
-        lines.append(words.format(sequence=identity.sequence, key=identity.newest.key))
+        template = _("It is message number {sequence}, with the id {key}")
+        lines.append(template.format(sequence=identity.sequence, key=identity.newest.key))
     for line in (*lines, *warning):
         session.out.info(line)
     await _name_host_question(session)

@@ -75,7 +75,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
 
     With --json, the blob goes to the file given with --output, and its name and size are printed.
     """
-    found = _parse_blob(blob)
+    blob_id = _parse_blob(blob)
     if output is None and session.out.is_json:
         raise usage_error(
             _("Bytes cannot be written as JSON."),
@@ -84,7 +84,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
     if output is not None:
         refuse_existing(output, _("Choose another name."))
     async with session.client() as client:
-        pieces = client.binary("blobs.get", found)
+        pieces = client.binary("blobs.get", blob_id)
         if output is None:
             async for piece in pieces:
                 session.out.document(piece)
@@ -92,7 +92,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
         with atomic_file(output) as file:
             size = sum([file.write(piece) async for piece in pieces])
     session.out.value(
-        {"id": found, "file": str(output), "size": size},
+        {"id": blob_id, "file": str(output), "size": size},
         _("{size} bytes written to {path}").format(size=WORDS.number(size), path=output),
     )
 
@@ -119,16 +119,18 @@ async def want_command(session: Session, blob: str, wait_s: float | None) -> int
 
     The running peer keeps asking after this command has ended, until it is stopped.
     """
-    found = _parse_blob(blob)
+    blob_id = _parse_blob(blob)
     async with session.client() as client:
-        is_here = bool(await client.call("blobs.want", found, {"nowait": True}))
+        is_here = bool(await client.call("blobs.want", blob_id, {"nowait": True}))
         if not is_here and wait_s is None:
-            is_here = bool(await client.call("blobs.want", found, {"patience": PATIENCE_S}))
+            is_here = bool(await client.call("blobs.want", blob_id, {"patience": PATIENCE_S}))
         elif not is_here and wait_s:
             with suppress(TimeoutError):
-                is_here = bool(await asyncio.wait_for(client.call("blobs.want", found), wait_s))
-    words = _("The blob is available here.") if is_here else _("Requested; it has not arrived yet.")
-    session.out.value({"id": found, "isHere": is_here}, words)
+                is_here = bool(await asyncio.wait_for(client.call("blobs.want", blob_id), wait_s))
+    message = (
+        _("The blob is available here.") if is_here else _("Requested; it has not arrived yet.")
+    )
+    session.out.value({"id": blob_id, "isHere": is_here}, message)
     return Exit.DONE if is_here or wait_s == 0 else Exit.UNREACHABLE
 
 
@@ -140,13 +142,13 @@ async def want_command(session: Session, blob: str, wait_s: float | None) -> int
 @click.argument("blob", metavar="ID")
 async def has_command(session: Session, blob: str) -> int:
     """Check whether a blob is available here; the exit code tells, too."""
-    found = _parse_blob(blob)
-    size = await session.call("blobs.size", found)
+    blob_id = _parse_blob(blob)
+    size = await session.call("blobs.size", blob_id)
     is_here = isinstance(size, int)
-    words = _("The blob is not available here.")
+    message = _("The blob is not available here.")
     if isinstance(size, int):
-        words = _("{size} bytes").format(size=WORDS.number(size))
-    session.out.value({"id": found, "isHere": is_here, "size": size}, words)
+        message = _("{size} bytes").format(size=WORDS.number(size))
+    session.out.value({"id": blob_id, "isHere": is_here, "size": size}, message)
     return Exit.DONE if is_here else Exit.NOT_FOUND
 
 
@@ -159,10 +161,10 @@ async def has_command(session: Session, blob: str) -> int:
 @click.option("--end", "is_end", is_flag=True, help=_("Pin it no longer."))
 async def pin_command(session: Session, blob: str, is_end: bool) -> None:
     """Never delete a blob to make room for others."""
-    found = _parse_blob(blob)
-    is_pinned = await session.ask(PinBlob(found, is_pinned=not is_end))
-    words = _("The blob is pinned.") if is_pinned else _("The blob is no longer pinned.")
-    session.out.value({"id": found, "isPinned": is_pinned}, words)
+    blob_id = _parse_blob(blob)
+    is_pinned = await session.ask(PinBlob(blob_id, is_pinned=not is_end))
+    message = _("The blob is pinned.") if is_pinned else _("The blob is no longer pinned.")
+    session.out.value({"id": blob_id, "isPinned": is_pinned}, message)
 
 
 @command(

@@ -104,10 +104,10 @@ async def uninstall_command(session: Session) -> None:
     for file in (log, log.with_suffix(".old"), _problem_page(log)):
         with suppress(OSError):
             file.unlink()
-    words = _("Lichen is no longer in the menu, opens no links and does not start at login.")
-    kept = _("Your identity and messages stay in {path}").format(path=directory)
+    removed_line = _("Lichen is no longer in the menu, opens no links and does not start at login.")
+    data_line = _("Your identity and messages stay in {path}").format(path=directory)
     session.out.value(
-        {"wasInstalled": was_installed, "directory": str(directory)}, f"{words}\n{kept}"
+        {"wasInstalled": was_installed, "directory": str(directory)}, f"{removed_line}\n{data_line}"
     )
     if await is_peer_reachable(session):
         session.out.info(_("The peer is still running. To stop it: lichen stop"))

@@ -17,7 +17,7 @@ from lichen.program.commands.peer.stop import silent_server_error
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
 STANDBYS_S_MAX = 5
-"""For a host's second answer, so that both fit into that timeout."""
+"""How long a host may take to list its standbys. With ``ANSWER_S_MAX``, within Docker's timeout."""
 _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNREACHABLE}
 
 
@@ -43,10 +43,10 @@ async def health_command(session: Session, ready: bool) -> int:
     if health.backlog:
         session.out.info(BACKLOG)
     problems = [health.disk] if isinstance(health.disk, Problem) else []
-    for found in (health.tasks, health.hosting, health.problems):
-        problems += found or ()
-    for each in problems:
-        session.out.warning(" ".join(each.error.translate(WORDS)).strip())
+    for reported_problems in (health.tasks, health.hosting, health.problems):
+        problems += reported_problems or ()
+    for problem in problems:
+        session.out.warning(" ".join(problem.error.translate(WORDS)).strip())
     if isinstance(health.hosting, tuple | list) and not session.out.is_quiet:
         await _print_standbys(session)
     return _EXITS.get(health.status, Exit.FAILED)
@@ -59,8 +59,8 @@ async def _print_standbys(session: Session) -> None:
 
     with suppress(ApiError, TimeoutError):
         async with asyncio.timeout(STANDBYS_S_MAX):
-            for each in (await session.ask(GetHosting())).standbys:
-                if sentence := last_sync(each, WORDS):
+            for standby in (await session.ask(GetHosting())).standbys:
+                if sentence := last_sync(standby, WORDS):
                     session.out.info(sentence)
 
 

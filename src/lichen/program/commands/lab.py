@@ -69,11 +69,13 @@ def list_command(session: Session) -> None:
 def _described(experiment: Experiment) -> dict[str, JsonValue]:
     """Return an experiment as JSON. Infinite bounds are omitted, since JSON has no infinity."""
     parameters: list[JsonValue] = []
-    for one in experiment.parameters:
-        value = msgspec.to_builtins(one)
+    for parameter in experiment.parameters:
+        value = msgspec.to_builtins(parameter)
         bounds = {name: value[name] for name in ("low", "high") if math.isfinite(value[name])}
         plain = {name: value[name] for name in ("name", "default", "words")}
-        parameters.append({**plain, **({"choices": list(one.choices)} if one.choices else bounds)})
+        parameters.append(
+            {**plain, **({"choices": list(parameter.choices)} if parameter.choices else bounds)}
+        )
     return {"name": experiment.name, "title": experiment.title, "parameters": parameters}
 
 
@@ -92,29 +94,36 @@ def _run_command(experiment: Experiment) -> LichenCommand:
         metavar="FILE",
         help=_("Also write a page with pictures."),
     )
-    def run(session: Session, seed: int, report: Path | None, **given: str) -> None:
+    def run(session: Session, seed: int, report: Path | None, **typed: str) -> None:
         require_libraries()
 
         with impossible_as_usage_error(experiment.name):
-            named = (one for one in experiment.parameters if given[one.name] is not None)
-            values = {one.name: one.parse(given[one.name]) for one in named}
+            typed_parameters = (
+                parameter
+                for parameter in experiment.parameters
+                if typed[parameter.name] is not None
+            )
+            values = {
+                parameter.name: parameter.parse(typed[parameter.name])
+                for parameter in typed_parameters
+            }
             began = time.process_time()
-            made = perform(experiment, seed, values)
+            finished_run = perform(experiment, seed, values)
             lasted_s = time.process_time() - began
-        show_run(session.out, made)
-        _show_pace(session.out, made, lasted_s)
+        show_run(session.out, finished_run)
+        _show_pace(session.out, finished_run, lasted_s)
         if experiment.is_illustration and (report is None or report.suffix.lower() == ".svg"):
-            write_picture_of(session.out, made, report)
+            write_picture_of(session.out, finished_run, report)
         elif report is not None:
-            write_report_of(session.out, report, [made])
+            write_report_of(session.out, report, [finished_run])
 
     run.__doc__ = _(experiment.title) + "."
     if experiment.is_illustration:
-        words = _(
+        template = _(
             "It writes {file} here, or a numbered one if that file is yours. With --report, it "
             "writes that file instead: a picture if it ends in .svg, otherwise a page."
         )
-        run.__doc__ += "\n\n" + words.format(file=f"{experiment.name}.svg")
+        run.__doc__ += "\n\n" + template.format(file=f"{experiment.name}.svg")
     examples = ("--seed 7", f"{experiment.size.flag} 500 --report report.html")
     return _experiment_command("run", experiment, run, examples)
 
@@ -127,19 +136,21 @@ def _experiment_command(
     *exits: Exit,
 ) -> LichenCommand:
     """Return ``lab GROUP NAME``, with an option for each parameter; in a sweep, for a list."""
-    lines = [f"lichen lab {group} {experiment.name} {each}" for each in examples]
-    made = command(experiment.name, examples=lines, exits=(Exit.NOT_INSTALLED, *exits), sets=())(
-        run
-    )
-    for place, one in enumerate(experiment.parameters):
-        words = _(one.words)
-        words = f"{words[:1].upper()}{words[1:]}. [{_('default')}: {one.default}]"
-        value = f"[{'|'.join(one.choices)}]" if one.choices else "VALUE"
+    lines = [f"lichen lab {group} {experiment.name} {example}" for example in examples]
+    subcommand = command(
+        experiment.name, examples=lines, exits=(Exit.NOT_INSTALLED, *exits), sets=()
+    )(run)
+    for index, parameter in enumerate(experiment.parameters):
+        help_text = _(parameter.words)
+        help_text = f"{help_text[:1].upper()}{help_text[1:]}. [{_('default')}: {parameter.default}]"
+        metavar = f"[{'|'.join(parameter.choices)}]" if parameter.choices else "VALUE"
         if group == "sweep":
-            words += " " + _("Separate several values with commas.")
-            value += "[,...]"
-        made.params.insert(place, click.Option([one.flag], metavar=value, help=words))
-    return made
+            help_text += " " + _("Separate several values with commas.")
+            metavar += "[,...]"
+        subcommand.params.insert(
+            index, click.Option([parameter.flag], metavar=metavar, help=help_text)
+        )
+    return subcommand
 
 
 def _show_pace(out: Output, run: Run, lasted_s: float) -> None:
@@ -147,10 +158,12 @@ def _show_pace(out: Output, run: Run, lasted_s: float) -> None:
     counts = [row.get("events") for row in run.results]
     count = sum(events for events in counts if isinstance(events, int))
     if count:
-        words = _("{count} gossip events processed in {seconds} s on one core: {pace} per second")
+        template = _(
+            "{count} gossip events processed in {seconds} s on one core: {pace} per second"
+        )
         seconds = WORDS.number(round(lasted_s, 1))
         pace = WORDS.number(round(count / lasted_s))
-        out.info(words.format(count=WORDS.number(count), seconds=seconds, pace=pace))
+        out.info(template.format(count=WORDS.number(count), seconds=seconds, pace=pace))
 
 
 def write_report_of(out: Output, path: Path, runs: Sequence[Run]) -> None:
@@ -187,16 +200,18 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
         out: Path,
         jobs: int,
         scheduler: str | None,
-        **given: str | None,
+        **typed: str | None,
     ) -> int:
         require_libraries()
         from lichen.research.sweeps import Results, plan  # noqa: PLC0415 (slow)
 
         with impossible_as_usage_error(experiment.name):
             grid: dict[str, list[Value]] = {
-                one.name: [one.parse(text) for text in str(given[one.name]).split(",")]
-                for one in experiment.parameters
-                if given[one.name] is not None
+                parameter.name: [
+                    parameter.parse(text) for text in str(typed[parameter.name]).split(",")
+                ]
+                for parameter in experiment.parameters
+                if typed[parameter.name] is not None
             }
             tasks = plan(experiment, parse_seeds(seeds), grid)
             try:
@@ -205,8 +220,8 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
                 raise cannot_write(out, error) from error
         return _sweep(session.out, tasks, results, out, jobs, scheduler=scheduler)
 
-    words = _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
-    run.__doc__ = f"{_(experiment.title)}, {words}"
+    help_end = _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
+    run.__doc__ = f"{_(experiment.title)}, {help_end}"
     examples = (
         f"--seeds 1-20 {experiment.size.flag} 200,500 --out {experiment.name}",
         "--scheduler tcp://127.0.0.1:8786",
@@ -237,31 +252,31 @@ def _sweep(
                 refused.append(outcome)
             show_progress(done)
     except (ClusterError, WorkerError) as error:
-        words = _("{words}; {count} runs are kept.").format(
+        message = _("{words}; {count} runs are kept.").format(
             words=WORDS.translate(error.args[0]), count=WORDS.number(len(results.runs))
         )
         if isinstance(error, ClusterError):
             hint = _("Start it, check the address, or omit --scheduler.")
-            raise ApiError(Exit.UNREACHABLE.slug, words, hint) from error
+            raise ApiError(Exit.UNREACHABLE.slug, message, hint) from error
         hint = _("Memory may have run out: try fewer --jobs, then run the same command again.")
-        raise ApiError(Exit.FAILED.slug, words, hint) from error
+        raise ApiError(Exit.FAILED.slug, message, hint) from error
     except OSError as error:
         raise cannot_write(folder, error) from error
     except KeyboardInterrupt:
         out.info(_("Interrupted. Finished runs are kept; run the same command again to continue."))
         raise
     results.put_in_order()
-    made = results.of(tasks)
+    runs = results.of(tasks)
     if out.is_json:
-        for run in made:
+        for run in runs:
             out.line_of_json(msgspec.to_builtins(run))
     else:
         count = len(results.runs)
-        words = ngettext("{count} run in {path}", "{count} runs in {path}", count)
-        out.text(words.format(count=WORDS.number(count), path=folder / "results.jsonl"))
-    if made:
-        write_report_of(out, folder / "report.html", made)
-        if len(made) < len(results.runs):
+        template = ngettext("{count} run in {path}", "{count} runs in {path}", count)
+        out.text(template.format(count=WORDS.number(count), path=folder / "results.jsonl"))
+    if runs:
+        write_report_of(out, folder / "report.html", runs)
+        if len(runs) < len(results.runs):
             out.info(_("The page shows only this sweep. To keep each page, use another --out."))
     if refused:
         out.info(
@@ -326,19 +341,21 @@ def reproduce_command(
         names = _published_tables(names)
     from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415 (slow)
 
-    found: dict[str, list[Row]] = {}
-    shown = 0
+    rows_by_table: dict[str, list[Row]] = {}
+    printed_count = 0
     with lost_worker_as_error():
         for name, rows in reproduce(names, Effort(seed), jobs):
-            found[name] = [
+            rows_by_table[name] = [
                 row for row in rows if not is_published or row.origin is Origin.PUBLISHED
             ]
             # Tables finish in any order, and are printed in the order requested.
-            while shown < len(names) and names[shown] in found:
-                _show_table(session.out, load(names[shown]), found[names[shown]])
+            while printed_count < len(names) and names[printed_count] in rows_by_table:
+                _show_table(
+                    session.out, load(names[printed_count]), rows_by_table[names[printed_count]]
+                )
                 session.out.flush()
-                shown += 1
-    return _judge_tables(session.out, [row for name in names for row in found[name]])
+                printed_count += 1
+    return _judge_tables(session.out, [row for name in names for row in rows_by_table[name]])
 
 
 def _named_tables(tables: Sequence[str]) -> list[str]:
@@ -349,19 +366,19 @@ def _named_tables(tables: Sequence[str]) -> list[str]:
         )
     names: list[str] = []
     for text in tables:
-        meant = named(text)
-        if not meant:
+        matches = named(text)
+        if not matches:
             raise ApiError(
                 Exit.NOT_FOUND.slug,
                 _("There is no table {name}.").format(name=text),
                 _("Available: {names}").format(names=", ".join((*PAGES, *NAMES))),
             )
-        names += [name for name in meant if name not in names]
+        names += [name for name in matches if name not in names]
     return names
 
 
 def _published_tables(names: Sequence[str]) -> list[str]:
-    """Return those with a published value. Raises ApiError rather than pass without any."""
+    """Return the named tables that have a published value. Raises ApiError if none has."""
     available = [name for name in NAMES if load(name).has_published]
     if chosen := [name for name in names if name in available]:
         return chosen
@@ -405,16 +422,16 @@ def _judge_tables(out: Output, rows: Sequence[Row]) -> int:
             passed=len(gated) - len(failed), count=len(gated), shown=len(rows) - len(gated)
         )
     )
-    for origin, words in ORIGINS.items():
-        _show_verdicts(out, words, [row for row in gated if row.origin is origin])
+    for origin, template in ORIGINS.items():
+        _show_verdicts(out, template, [row for row in gated if row.origin is origin])
     return Exit.FAILED if failed else Exit.DONE
 
 
-def _show_verdicts(out: Output, words: str, rows: Sequence[Row]) -> None:
+def _show_verdicts(out: Output, template: str, rows: Sequence[Row]) -> None:
     """Print how many judged values of one origin are met, and explain each miss."""
     failed = [row for row in rows if not row.passes]
     if rows:
-        out.info(words.format(passed=len(rows) - len(failed), count=len(rows)))
+        out.info(template.format(passed=len(rows) - len(failed), count=len(rows)))
     for row in failed:
         label = row.description or row.label
         out.info(_("FAIL  {table}: {label}").format(table=row.table, label=label))
@@ -535,13 +552,13 @@ def _show_faults(out: Output, plan: "Plan") -> None:
     header = [_("seconds"), _("event"), _("peers"), _("amount"), _("meaning")]
     rows = [
         [
-            f"{each.at_s:.3f}",
-            each.kind,
-            injector.describe_peers(each),
-            injector.describe_amount(each),
-            injector.describe(each.kind),
+            f"{fault.at_s:.3f}",
+            fault.kind,
+            injector.describe_peers(fault),
+            injector.describe_amount(fault),
+            injector.describe(fault.kind),
         ]
-        for each in plan.faults
+        for fault in plan.faults
     ]
     out.table(header, rows)
     out.text(_("Then the peers get time to catch up. The total also counts their own events."))
@@ -549,8 +566,8 @@ def _show_faults(out: Output, plan: "Plan") -> None:
 
 def _plain(value: msgspec.Struct) -> dict[str, JsonValue]:
     """Convert a struct to plain JSON: lists for tuples, and strings for numeric keys."""
-    made: dict[str, JsonValue] = msgspec.json.decode(msgspec.json.encode(value))
-    return made
+    decoded: dict[str, JsonValue] = msgspec.json.decode(msgspec.json.encode(value))
+    return decoded
 
 
 def _show_small(out: Output, plan: "Plan") -> None:

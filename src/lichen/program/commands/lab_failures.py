@@ -104,10 +104,10 @@ def _show(out: Output, row: "Row") -> None:
     if out.is_json:
         out.line_of_json(row)
     else:
-        words = _("{title} (peers: {size}; seeds: {seeds})").format(
+        heading = _("{title} (peers: {size}; seeds: {seeds})").format(
             title=row.title, size=WORDS.number(row.size), seeds=WORDS.number(len(row.seeds))
         )
-        out.text(out.style(words, "bold"))
+        out.text(out.style(heading, "bold"))
         header = [_("figure"), _("bound"), "Lichen", _("baseline"), _("pass")]
         for part in parts_in_words(row):
             if part.conditions:
@@ -129,15 +129,15 @@ def _verdict(figure: "BoardFigure") -> str:
 
 def _notes(figures: "Sequence[BoardFigure]") -> Iterator[str]:
     for figure in figures:
-        words = _("note: {words}")
+        template = _("note: {words}")
         if not figure.is_applicable:
             yield _("Not applicable: the bound cannot hold among so few peers.")
-            words = _("The full size is known to miss it too: {words}")
+            template = _("The full size is known to miss it too: {words}")
         if figure.reason:
-            yield words.format(words=figure.reason)
+            yield template.format(words=figure.reason)
         if figure.known_miss:
-            words = _("Passes here, but is missed at full size: {figure}.")
-            yield words.format(figure=figure.description)
+            template = _("Passes here, but is missed at full size: {figure}.")
+            yield template.format(figure=figure.description)
 
 
 def _save(folder: Path, rows: "Sequence[Row]") -> None:

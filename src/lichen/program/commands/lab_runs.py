@@ -32,8 +32,8 @@ jobs_option = click.option(
 def require_libraries() -> None:
     """Raise ApiError if the lab's optional libraries are not installed."""
     if names := ", ".join(missing()):
-        words = _("The lab needs {names}, which this installation does not have.")
-        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(names=names), extra_hint("lab"))
+        template = _("The lab needs {names}, which this installation does not have.")
+        raise ApiError(Exit.NOT_INSTALLED.slug, template.format(names=names), extra_hint("lab"))
     one_thread_each()
 
 
@@ -67,11 +67,14 @@ def lost_worker_as_error() -> Iterator[None]:
 
 
 def progress_bar(out: Output, count: int, first: int) -> Callable[[int], None]:
-    """Return a function that shows how many runs are done, of which ``first`` were at the start."""
+    """Return a function that shows a progress bar, given how many of ``count`` runs are done.
+
+    ``first`` is the number of runs that were done before the start.
+    """
     started_at = shown_at = time.monotonic()
     if first:
-        words = _("{done} of {count} runs are already done.")
-        out.info(words.format(done=WORDS.number(first), count=WORDS.number(count)))
+        template = _("{done} of {count} runs are already done.")
+        out.info(template.format(done=WORDS.number(first), count=WORDS.number(count)))
 
     def show(done: int) -> None:
         nonlocal shown_at
@@ -80,9 +83,9 @@ def progress_bar(out: Output, count: int, first: int) -> Callable[[int], None]:
             shown_at = now
             bar = ("#" * (BAR_CELLS * done // count)).ljust(BAR_CELLS, ".")
             left = WORDS.duration((now - started_at) / (done - first) * (count - done))
-            words = _("[{bar}] {done}/{count}, {left} left").format(
+            line = _("[{bar}] {done}/{count}, {left} left").format(
                 bar=bar, done=WORDS.number(done), count=WORDS.number(count), left=left
             )
-            out.progress(words)
+            out.progress(line)
 
     return show

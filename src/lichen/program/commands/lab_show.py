@@ -110,7 +110,7 @@ def _blocks(columns: Sequence[list[str]], width: int) -> Iterator[list[list[str]
     """Yield as many columns at a time as fit into a width, and at least one."""
     block: list[list[str]] = []
     for column in columns:
-        if block and sum(2 + max(map(text_width, each)) for each in (*block, column)) > width:
+        if block and sum(2 + max(map(text_width, cells)) for cells in (*block, column)) > width:
             yield block
             block = []
         block.append(column)

@@ -92,13 +92,13 @@ async def log_command(
             await _follow(session.out, client, names, selection, limit, since)
         else:
             # Fetch one extra to find out whether there are more.
-            found = await _newest(client, selection, limit + 1, since)
-            shown = found[1:] if len(found) > limit else found
-            await show_messages(session.out, names, shown)
-            if shown and len(found) > limit:
-                oldest = encode_compact(member(shown[0], "timestamp"))
-                words = _("For more, add: --before {number}")
-                session.out.info(words.format(number=oldest))
+            newest = await _newest(client, selection, limit + 1, since)
+            page = newest[1:] if len(newest) > limit else newest
+            await show_messages(session.out, names, page)
+            if page and len(newest) > limit:
+                oldest = encode_compact(member(page[0], "timestamp"))
+                template = _("For more, add: --before {number}")
+                session.out.info(template.format(number=oldest))
             if type_name is not None:
                 await warn_if_incomplete(session.out, client)
 
@@ -118,12 +118,12 @@ async def _follow(
         await asyncio.sleep(0)
         old = await _newest(client, selection, limit, since)
         await show_messages(out, names, old)
-        shown = {text_member(item, "key") for item in old}
+        printed_keys = {text_member(item, "key") for item in old}
         while not (listening.done() and arrivals.empty()):
             item = await _next(arrivals, listening)
             if (
                 item is not None
-                and text_member(item, "key") not in shown
+                and text_member(item, "key") not in printed_keys
                 and since.includes(written_ms(item))
             ):
                 await show_messages(out, names, [item])
@@ -140,13 +140,13 @@ async def _newest(
     if since.ms is not None and limit:
         # A message's displayed time is never later than its receipt.
         request = replace(selection, reverse=True, gte=since.ms)
-    found = []
+    messages = []
     async for item in request.stream(client):
         if since.includes(written_ms(item)):
-            found.append(item)
-            if since.ms is not None and len(found) == limit:
+            messages.append(item)
+            if since.ms is not None and len(messages) == limit:
                 break
-    return found[::-1]
+    return messages[::-1]
 
 
 async def _listen(

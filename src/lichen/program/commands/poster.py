@@ -84,8 +84,8 @@ async def _check_for_wifi(session: Session, circle: str) -> None:
     """Raise ApiError if the owner could make no poster that leads to a host."""
     poster = await session.ask(api.ShowPoster(circle))
     if not poster.is_private:
-        words = _("Only a private circle can have a host: here, all names would be public.")
-        raise ApiError(Exit.REFUSED.slug, words)
+        message = _("Only a private circle can have a host: here, all names would be public.")
+        raise ApiError(Exit.REFUSED.slug, message)
     if poster.doors[0] != (await session.ask(Whoami())).id:
         raise ApiError(Exit.REFUSED.slug, _("Only the steward of the circle can do this."))
 
@@ -157,12 +157,12 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
 
 
 def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
-    found = [*map(WORDS.translate, wording.cautions(row))]
+    cautions = [*map(WORDS.translate, wording.cautions(row))]
     if row.host:
-        found.append(
+        cautions.append(
             _("hosted by {name}, who can then read it too").format(name=names.name(row.host))
         )
-    return row.code, row.name, WORDS.moment(row.asked_s), "; ".join(found), row.note
+    return row.code, row.name, WORDS.moment(row.asked_s), "; ".join(cautions), row.note
 
 
 @command(

@@ -70,8 +70,8 @@ def _preview_lines(preview: Deleted) -> Iterator[str]:
     if preview.is_empty:
         yield _("There is nothing to delete.")
         return
-    words = _("To be deleted: messages {messages} ({size}), files {files} ({file_size})")
-    yield words.format(
+    template = _("To be deleted: messages {messages} ({size}), files {files} ({file_size})")
+    yield template.format(
         messages=WORDS.number(preview.messages),
         size=WORDS.size(preview.message_bytes),
         files=WORDS.number(preview.files),

@@ -82,11 +82,11 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
 def _warn_of_empty_object(session: Session, contents: list[JsonValue]) -> None:
     for number, content in enumerate(contents, start=1):
         if has_empty_object(content):
-            words = _(
+            template = _(
                 "Content {number} has an empty object. go-ssb and Planetary reject such a "
                 "message, and all that you publish after it."
             )
-            session.out.alert(words.format(number=number))
+            session.out.alert(template.format(number=number))
             return
 
 
@@ -135,8 +135,8 @@ def _check(number: int, content: JsonValue, own: FeedId | None) -> None:
         ) from error
 
 
-def _line_error(number: int, words: str) -> ApiError:
+def _line_error(number: int, reason: str) -> ApiError:
     return usage_error(
-        _("Line {number} cannot be published: {words}.").format(number=number, words=words),
+        _("Line {number} cannot be published: {words}.").format(number=number, words=reason),
         _("Nothing was published. Correct the line and run the command again."),
     )

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from lichen.rooms.site import Site
 
 
-HOME = [each for each in settings.COMMON if each.name == "home"]
+HOME = [setting for setting in settings.COMMON if setting.name == "home"]
 EXITS = (
     Exit.NOT_FOUND,
     Exit.REFUSED,
@@ -53,17 +53,17 @@ EXITS = (
 
 
 def _server_group(
-    kind: str, words: str, commands: Sequence[LichenCommand], without: Collection[str]
+    kind: str, summary: str, commands: Sequence[LichenCommand], without: Collection[str]
 ) -> CommandGroup:
     """Return the command group for one kind of server, omitting the options in ``without``."""
-    copies = [copy.copy(each) for each in commands]
-    for each in copies:
-        assert each.callback is not None, "a command has a function"
-        each.examples = [f"lichen {kind} {line}" for line in each.examples]
-        unset = {str(param.name): None for param in each.params if param.name in without}
-        each.params = [param for param in each.params if param.name not in unset]
-        each.callback = partial(_run_if_supported, each.callback, **unset)
-    return command_group(kind, words, *copies)
+    copies = [copy.copy(original) for original in commands]
+    for subcommand in copies:
+        assert subcommand.callback is not None, "a command has a function"
+        subcommand.examples = [f"lichen {kind} {line}" for line in subcommand.examples]
+        unset = {str(param.name): None for param in subcommand.params if param.name in without}
+        subcommand.params = [param for param in subcommand.params if param.name not in unset]
+        subcommand.callback = partial(_run_if_supported, subcommand.callback, **unset)
+    return command_group(kind, summary, *copies)
 
 
 def _run_if_supported(callback: Callable[..., object], /, **parameters: object) -> object:
@@ -253,8 +253,8 @@ def _prepare_pub(session: Session, url: str | None, *, takes_over: bool) -> None
     may_create = bool(url and parse_url(url))
     open_database(home, "pub", may_create=may_create, takes_over=takes_over).close()
     if is_old:
-        there = Session(session.out, session.given(home) | {"home": home.directory})
-        asyncio.run(ssb_folder.migrate_before_start(there, as_ssb_server=False))
+        pub_session = Session(session.out, session.given(home) | {"home": home.directory})
+        asyncio.run(ssb_folder.migrate_before_start(pub_session, as_ssb_server=False))
     else:
         ssb_folder.warn_of_copy(session.out, home)
 
@@ -269,11 +269,11 @@ def _warn_of_old_key(session: Session) -> None:
         and home.has_secret
         and not any(home.directory.glob("*.db"))
     ):
-        words = _(
+        template = _(
             "This room uses the key of the old server in {path}, but serves none of its messages. "
             "If that was a pub, stop the room and use “lichen pub start --anyway”."
         )
-        session.out.alert(words.format(path=home.directory))
+        session.out.alert(template.format(path=home.directory))
 
 
 def _given(**values: object) -> dict[str, object]:
@@ -287,8 +287,8 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new
         warn_of_new_identity(out, home_of(session))
     _describe(session, db, topic="started", listening=listening, isNewIdentity=is_new)
     if listening.startswith("http:") and site.url.startswith("https:"):
-        words = _("A reverse proxy must pass {url} on to {listening}.")
-        out.info(words.format(url=site.url, listening=listening))
+        template = _("A reverse proxy must pass {url} on to {listening}.")
+        out.info(template.format(url=site.url, listening=listening))
     start = shell.join(["lichen", *session.named_home, site.kind])
     if site.kind == "room" and site.host in LOOPBACK_HOSTS:
         out.info(_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."))
@@ -299,18 +299,18 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new
 
 def _warn_if_private(session: Session, site: "Site") -> None:
     if site.kind == "room" and not is_public(site.host, set(), allows_loopback=True):
-        words = _(
+        template = _(
             "Lichen refuses this room's invites, because {host} is not a public address. Within "
             "one network, use friend links or a pub instead."
         )
-        session.out.warning(words.format(host=site.host))
+        session.out.warning(template.format(host=site.host))
 
 
 def _describe_lending(session: Session, db: "ServerDatabase", *, is_lending: bool) -> None:
     if is_lending:
-        words = _("Members can borrow names. In DNS, {names} must lead to this server.")
-        session.out.info(words.format(names=db.settings.site.loan("*").host))
-    elif any(each.owner for each in db.names.all()):
+        template = _("Members can borrow names. In DNS, {names} must lead to this server.")
+        session.out.info(template.format(names=db.settings.site.loan("*").host))
+    elif any(name.owner for name in db.names.all()):
         session.out.info(_("The names that this room has lent do not work without --lend-names."))
 
 
@@ -348,8 +348,8 @@ def status_command(session: Session) -> None:
 
 
 def _quotas(function: Callable[..., None]) -> Callable[..., None]:
-    for name, words in reversed(QUOTAS.items()):
-        text = _("Quota: {what}.").format(what=WORDS.translate(words))
+    for name, description in reversed(QUOTAS.items()):
+        text = _("Quota: {what}.").format(what=WORDS.translate(description))
         kind = click.IntRange(0, QUOTA_MAX)
         function = click.option(f"--{name}", type=kind, metavar="N", help=text)(function)
     return function

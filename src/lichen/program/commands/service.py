@@ -102,12 +102,12 @@ def _show(session: Session, unit: Unit) -> bool:
     is_running = (
         asyncio.run(is_peer_reachable(session)) if unit.shortcut else succeeds(unit.is_loaded)
     )
-    words = (
+    template = (
         _("The service is running: {path}") if is_running else _("The service is stopped: {path}")
     )
     session.out.value(
         {"name": unit.name, "path": str(unit.path), "isRunning": is_running},
-        words.format(path=unit.path),
+        template.format(path=unit.path),
     )
     return is_running
 
@@ -120,8 +120,8 @@ def logs_command(session: Session, follow: bool) -> None:
     """Print the last 200 lines of the service's log."""
     unit = _installed(session)
     if not unit.logs:
-        words = _("This command does not work on Windows; open the log in an editor: {path}")
-        raise ApiError(Exit.NOT_INSTALLED.slug, words.format(path=log_path(unit.name)))
+        template = _("This command does not work on Windows; open the log in an editor: {path}")
+        raise ApiError(Exit.NOT_INSTALLED.slug, template.format(path=log_path(unit.name)))
     reader, *rest = unit.logs
     with closing(lines_of((reader, "-n", "200", *(["-f"] if follow else []), *rest))) as lines:
         for line in map(safe_block, lines):

@@ -63,8 +63,8 @@ def _settings(out: Output) -> None:
         out.value(value, f"  {setting.flag:<14} {setting.variable:<19} {setting.help}")
     if not out.is_json:
         languages = ", ".join(code for code in LANGUAGES if code != PSEUDO)
-        words = _("The language; by default, that of the system. One of: {languages}")
-        out.text(f"  {'':<14} {'LICHEN_LANGUAGE':<19} {words.format(languages=languages)}")
+        template = _("The language; by default, that of the system. One of: {languages}")
+        out.text(f"  {'':<14} {'LICHEN_LANGUAGE':<19} {template.format(languages=languages)}")
 
 
 TOPICS: dict[str, Callable[[Output], None]] = {
@@ -88,20 +88,20 @@ def help_command(session: Session, topic: tuple[str, ...], is_all: bool) -> None
         TOPICS[topic[0]](session.out)
         return
     context = click.get_current_context().find_root()
-    found: click.Command = context.command
+    target: click.Command = context.command
     for name in without_list_verb(list(topic)):
-        inner = found.get_command(context, name) if isinstance(found, click.Group) else None
+        inner = target.get_command(context, name) if isinstance(target, click.Group) else None
         if inner is None:
             raise usage_error(
                 _("There is no command or topic {name}.").format(name=" ".join(topic)),
                 _("Topics: {topics}").format(topics=", ".join(TOPICS)),
             )
         context = click.Context(inner, info_name=name, parent=context)
-        found = inner
-    if is_all and isinstance(found, LichenGroup):
-        text = found.full_help(context)
+        target = inner
+    if is_all and isinstance(target, LichenGroup):
+        text = target.full_help(context)
     else:
-        text = found.get_help(context)
+        text = target.get_help(context)
     session.out.value({"topic": " ".join(topic), "text": text}, text)
 
 

@@ -40,8 +40,8 @@ async def show_link(visit: OwnVisit) -> Answer:
     await visit.peer.circles.folded()
     if await asyncio.to_thread(visit.peer.circles.get, ref):
         return Moved(f"/circles/{segment_of(ref)}")
-    if place := _PLACES.get(ref[0]):
-        return Moved(f"/{place}/{segment_of(ref)}")
+    if section := _PLACES.get(ref[0]):
+        return Moved(f"/{section}/{segment_of(ref)}")
     return Shown("web/link.html", {"link": typed, "blob": ref})
 
 

@@ -23,7 +23,7 @@ HARMLESS = {
     "content-security-policy": "default-src 'none'; sandbox",
 }
 PREVIEW_SIZES = {"1": PICTURE, "tile": TILE, "face": FACE}
-"""By the value of the parameter ``preview``."""
+"""The size of a preview, by the value of the query parameter ``preview``."""
 
 
 async def show_face(visit: OwnVisit) -> Answer:
@@ -98,12 +98,12 @@ async def add_files(visit: OwnVisit) -> Answer:
     is_private = bool(visit.form.get("private"))
     result: dict[str, JsonValue]
     try:
-        made = await attach_files(visit, is_private=is_private)
-        if "picture" in visit.form and not made.text.startswith("![]("):
+        attached = await attach_files(visit, is_private=is_private)
+        if "picture" in visit.form and not attached.text.startswith("![]("):
             raise not_a_picture()
-        result = {"markdown": made.text}
-        if made.located:
-            result["located"] = list(made.located)
+        result = {"markdown": attached.text}
+        if attached.located:
+            result["located"] = list(attached.located)
     except NoConsentError:
         result = {
             "fault": visit.words.gettext("People outside your circles could see this file."),

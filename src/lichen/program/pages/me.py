@@ -10,9 +10,9 @@ from lichen.node.interface.page import Answer, OwnVisit, Shown
 async def show_me(visit: OwnVisit) -> Answer:
     """Show the owner's profile in each circle, and the ways to their account and settings."""
     peer = visit.peer
-    circles = [each for each in await own_circles(peer) if peer.id in each.members]
+    circles = [circle for circle in await own_circles(peer) if peer.id in circle.members]
     data = {
-        "circles": [(each.id, each.name, each.profiles.get(peer.id)) for each in circles],
+        "circles": [(circle.id, circle.name, circle.profiles.get(peer.id)) for circle in circles],
         "faces": await peer.faces([peer.id], circle=circles[0] if circles else None),
         "apps": [app.name for app in visit.service.apps],
         "places": [
@@ -31,5 +31,5 @@ async def _is_listed(visit: OwnVisit, app: App, place: NavItem) -> bool:
         return True
     if not place.used or app.name == "market":  # which has rows of its own
         return False
-    used = next(each for each in app.watches if each.name == place.used)
+    used = next(watch for watch in app.watches if watch.name == place.used)
     return bool(await used.function(replace(visit, peer=visit.service.peer_for(app.name))))

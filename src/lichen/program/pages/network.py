@@ -32,11 +32,11 @@ from lichen.web.map import Neighbour, draw_map
 from lichen.words import Words
 
 STAGED_SHOWN_MAX = 8
-"""People in rooms on this page; the page of a room lists all."""
+"""The most people in rooms that this page lists; the page of a room lists all."""
 LINKS_SHOWN_MIN = 5
 """The latest friend links are shown even if they are used or expired."""
 PUBS_SHOWN_MAX = 5
-"""Announced pubs that are not connected; ``lichen peers --why`` lists more."""
+"""The most announced pubs that are listed as not connected; ``lichen peers --why`` lists more."""
 _WAYS = {"lan": "wifi", "room": "room", "invite": "invite", "pub": "pub"}
 
 
@@ -67,15 +67,15 @@ async def show_network(visit: OwnVisit) -> Answer:
     links, attempts, nearby = _rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
     staged = _staged(visit)
-    given = _given(visit)
+    friend_links = _given(visit)
     joined = joined_in(visit.query, dict(visit.peer.status().rooms))
     choices = _choices(visit)
-    chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
-    brought = {each.peer: each.brought for each in choices.links}
+    choice_by_peer = {choice.peer: choice for choice in (*choices.candidates, *choices.links)}
+    brought = {link.peer: link.brought for link in choices.links}
     pubs = _pubs(visit, choices)
     advice = reasons.advice_for(service, choices)
     feeds = {row.peer for rows in (links, addresses, pubs, nearby, staged) for row in rows}
-    feeds |= {each.used_by for each in given if each.used_by}
+    feeds |= {link.used_by for link in friend_links if link.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
     reached = Reach.of(service).status()
@@ -97,7 +97,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             "attempts": attempts,
             "staged": staged,
             "reasons": REASONS,
-            "given": given,
+            "given": friend_links,
             "joined": joined,
             "outcome": outcome,
             "has_proxy": service.route.proxy is not None,
@@ -118,7 +118,7 @@ async def show_network(visit: OwnVisit) -> Answer:
         },
         template_only={
             # The reasons for connections reveal private follows and blocks.
-            "why": lambda peer: _why(chosen.get(peer), visit.words),
+            "why": lambda peer: _why(choice_by_peer.get(peer), visit.words),
             "advice": advice,
             "hosted_count": reasons.count_hosted(service),
             "has_circle": bool(service.circle_feeds.computers()),
@@ -134,13 +134,13 @@ def _choices(visit: OwnVisit) -> Choices:
     return visit.service.shell.core.choices(listening_time())
 
 
-def _why(choice: Choice | None, words: Words) -> str:
+def _why(choice: Choice | None, translator: Words) -> str:
     """Return why a peer is connected or not, omitting attempts, which its row shows."""
     if choice is None:
         return ""
     is_in_row = choice.why in {"dialling", "failed", choice.last_error}
     reason = [] if is_in_row else [reasons.REASONS[choice.why]]
-    return " ".join(map(words.translate, [*reason, *reasons.describe_feeds(choice)]))
+    return " ".join(map(translator.translate, [*reason, *reasons.describe_feeds(choice)]))
 
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
@@ -148,35 +148,37 @@ def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
     began_s = visit.now - listening_time()
     return [
         AddressRow(
-            peer=each.peer,
-            address=each.address,
-            met=_met(each.source, visit.words),
-            failures=each.misses,
-            next_s=None if each.next_at is None else began_s + each.next_at,
-            fault=describe_failure(each.last_error, visit.words),
-            is_dialling=each.why == "dialling",
+            peer=choice.peer,
+            address=choice.address,
+            met=_met(choice.source, visit.words),
+            failures=choice.misses,
+            next_s=None if choice.next_at is None else began_s + choice.next_at,
+            fault=describe_failure(choice.last_error, visit.words),
+            is_dialling=choice.why == "dialling",
         )
-        for each in choices.candidates
-        if each.source == "pub" and each.why != "blocked"
+        for choice in choices.candidates
+        if choice.source == "pub" and choice.why != "blocked"
     ][:PUBS_SHOWN_MAX]
 
 
 def _staged(visit: OwnVisit) -> list[Attendant]:
     """Return a few people in rooms whom one may want to connect to."""
     service = visit.service
-    found = {
-        each.peer: each
+    by_peer = {
+        attendant.peer: attendant
         for room in service.rooms.joined
-        for each in attendants_of(service, room)
-        if each.reason in {"asked", "known"}
+        for attendant in attendants_of(service, room)
+        if attendant.reason in {"asked", "known"}
     }
-    return sorted(found.values(), key=lambda each: each.reason)[:STAGED_SHOWN_MAX]
+    return sorted(by_peer.values(), key=lambda attendant: attendant.reason)[:STAGED_SHOWN_MAX]
 
 
 def _given(visit: OwnVisit) -> list[IssuedLink]:
     """Return all open friend links and the latest others."""
     latest = enumerate(reversed(FriendLinks.of(visit.service).given.values()))
-    return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
+    return [
+        link for index, link in latest if index < LINKS_SHOWN_MIN or link.state(visit.now) == "open"
+    ]
 
 
 def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
@@ -210,19 +212,19 @@ def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Nea
     return links, address_rows(visit), nearby
 
 
-def _ways(words: Words) -> list[tuple[str, str]]:
+def _ways(translator: Words) -> list[tuple[str, str]]:
     """Return the map's legend: each way of meeting with its label."""
     return [
-        ("wifi", words.gettext("on this Wi-Fi")),
-        ("room", words.gettext("via a room")),
-        ("invite", words.gettext("by invite")),
-        ("pub", words.gettext("public server")),
-        ("friend", words.gettext("by address, or incoming")),
+        ("wifi", translator.gettext("on this Wi-Fi")),
+        ("room", translator.gettext("via a room")),
+        ("invite", translator.gettext("by invite")),
+        ("pub", translator.gettext("public server")),
+        ("friend", translator.gettext("by address, or incoming")),
     ]
 
 
-def _met(source: str, words: Words) -> str:
-    return words.translate(reasons.describe_source(source))
+def _met(source: str, translator: Words) -> str:
+    return translator.translate(reasons.describe_source(source))
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:
@@ -235,9 +237,9 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
     status = visit.service.shell.core.snapshot()
     now = listening_time()
     choices = choices or _choices(visit)
-    shown: Iterable[object] = (
+    page_state: Iterable[object] = (
         msgspec.structs.replace(choices, candidates=()),
-        [_in_minutes(each, now) for each in choices.candidates],
+        [_in_minutes(choice, now) for choice in choices.candidates],
         visit.service.candidates.uses_pubs,
         [
             (p.peer, p.source, p.messages_received, p.messages_sent, p.last_error)
@@ -255,7 +257,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         reach.version_of(visit),
         radio.summary(visit),
     )
-    return digest_of(shown)
+    return digest_of(page_state)
 
 
 def _in_minutes(choice: Choice, now: float) -> Choice:
@@ -268,13 +270,14 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
     progress = visit.service.catching_up()
     if progress is None:
         return None
-    words = visit.words
-    text = words.gettext("{have} of about {all} messages.").format(
-        have=words.number(progress.have), all=words.number(progress.have + progress.behind)
+    translator = visit.words
+    text = translator.gettext("{have} of about {all} messages.").format(
+        have=translator.number(progress.have),
+        all=translator.number(progress.have + progress.behind),
     )
     if progress.left_s is not None:
-        text += " " + words.gettext("{rate} per second, about {left} left.").format(
-            rate=words.number(round(progress.rate)), left=words.duration(progress.left_s)
+        text += " " + translator.gettext("{rate} per second, about {left} left.").format(
+            rate=translator.number(round(progress.rate)), left=translator.duration(progress.left_s)
         )
     return {"text": text, "value": progress.have, "max": progress.have + progress.behind}
 

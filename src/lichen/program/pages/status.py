@@ -53,7 +53,9 @@ async def show_status(visit: OwnVisit) -> Answer:
             "findings": findings,
             "remedies": remedies,
             "titles": titles_of(service),
-            "faces": await visit.peer.faces({one for each in findings for one in each.feeds}),
+            "faces": await visit.peer.faces(
+                {feed for finding in findings for feed in finding.feeds}
+            ),
             "version": __version__,
             "is_thorough": is_thorough,
             "views": service.store.views.progress(),

@@ -83,8 +83,8 @@ async def connect_command(session: Session, address: str) -> None:
         own = await Whoami().call(client)
         follows = await client.call("friends.isFollowing", {"source": own.id, "dest": answer.peer})
     session.out.value(answer, answer.peer)
-    words = _("Connected.") if follows else _("Connected. To follow them: lichen follow {peer}")
-    session.out.info(words.format(peer=answer.peer))
+    template = _("Connected.") if follows else _("Connected. To follow them: lichen follow {peer}")
+    session.out.info(template.format(peer=answer.peer))
 
 
 @command(
@@ -124,12 +124,12 @@ async def nearby_command(session: Session) -> None:
     the peer itself announced the address; otherwise, anybody could have done so.
     """
 
-    def cells(each: api.NearbyPeer, names: Names) -> list[str]:
+    def cells(peer: api.NearbyPeer, names: Names) -> list[str]:
         return [
-            names.name(each.peer),
-            _("yes") if each.is_verified else _("no"),
-            _seconds_ago(each.seen_s_ago),
-            each.address,
+            names.name(peer.peer),
+            _("yes") if peer.is_verified else _("no"),
+            _seconds_ago(peer.seen_s_ago),
+            peer.address,
         ]
 
     header = [_("PEER"), _("SIGNED"), _("SEEN"), _("ADDRESS")]
@@ -182,9 +182,9 @@ def warn_of_lan(out: Output, lan: api.LanState) -> None:
 async def addresses_command(session: Session) -> None:
     """List the known addresses of peers and their state. With --json, one per line."""
 
-    def cells(each: api.KnownAddress, names: Names) -> list[str]:
-        name = names.name(each.peer)
-        return [name, each.source, _state_words(each), each.address]
+    def cells(address: api.KnownAddress, names: Names) -> list[str]:
+        name = names.name(address.peer)
+        return [name, address.source, _state_words(address), address.address]
 
     header = [_("PEER"), _("SOURCE"), _("STATE"), _("ADDRESS")]
     empty = _("No known addresses. Next: {command}").format(command="lichen connect ADDRESS")
@@ -247,8 +247,8 @@ async def _explain_peers(session: Session) -> None:
         links = answer.links
         candidates = answer.candidates
         if out.is_json:
-            for each in (*links, *candidates):
-                members = msgspec.structs.asdict(each)
+            for choice in (*links, *candidates):
+                members = msgspec.structs.asdict(choice)
                 del members["phrases"]
                 out.line_of_json(members)
             return
@@ -256,12 +256,12 @@ async def _explain_peers(session: Session) -> None:
             out.info(not_running_words(session))
             return
         names = Names(client)
-        await names.learn(each.peer for each in (*links, *candidates))
+        await names.learn(choice.peer for choice in (*links, *candidates))
     for title, choices in ((_("Current connections"), links), (_("Not connected"), candidates)):
         if choices:
             out.text(out.style(title, "bold"))
-            for each in choices:
-                _explain(out, each, names)
+            for choice in choices:
+                _explain(out, choice, names)
             out.text("")
     for phrase in answer.phrases:
         out.text(translated(phrase))
@@ -326,8 +326,8 @@ async def proxy_command(session: Session, address: str | None) -> None:
     problem = answer.problem
     session.out.value(answer, proxy or "off")
     if problem:
-        words = _("Nobody can be dialled: {reason}.").format(reason=describe_failure(problem))
-        session.out.warning(words)
+        warning = _("Nobody can be dialled: {reason}.").format(reason=describe_failure(problem))
+        session.out.warning(warning)
         session.out.info(_("Start the proxy, correct its address, or run: lichen proxy off"))
     elif proxy:
         session.out.info(_("The proxy answers. All outgoing connections use it."))

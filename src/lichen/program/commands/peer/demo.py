@@ -81,10 +81,10 @@ async def _run(out: Output, folder: Path | None, web_port: int, *, is_opened: bo
     log_to_stderr("warning", is_json=out.is_json)
     ended = asyncio.Event()
     on_stop_request(ended.set)
-    with _empty_folder(folder) as place:
-        out.info(_("Starting the demo in {path}").format(path=place))
+    with _empty_folder(folder) as demo_folder:
+        out.info(_("Starting the demo in {path}").format(path=demo_folder))
         launcher = launcher_of(folder)
-        async with open_demo(place, open_web, web_port) as tour:
+        async with open_demo(demo_folder, open_web, web_port) as tour:
             showing = asyncio.create_task(_show(out, tour, launcher, is_opened=is_opened))
             showing.add_done_callback(lambda _task: ended.set())
             await ended.wait()
@@ -100,20 +100,22 @@ def _earlier_options() -> dict[str, object]:
 
 
 def _warn_of_unused_options(out: Output) -> None:
-    given = _earlier_options() | {"web_port": None}
-    if flags := [each.flag for each in settings.START if given.get(each.name) is not None]:
-        words = _("The demo has its own settings, and does not use {options}.")
-        out.alert(words.format(options=", ".join(flags)))
+    options = _earlier_options() | {"web_port": None}
+    if flags := [
+        setting.flag for setting in settings.START if options.get(setting.name) is not None
+    ]:
+        template = _("The demo has its own settings, and does not use {options}.")
+        out.alert(template.format(options=", ".join(flags)))
 
 
 @contextmanager
 def _empty_folder(chosen: Path | None) -> Iterator[Path]:
     if chosen is None:
-        made = Path(tempfile.mkdtemp(prefix=FOLDER_PREFIX))
+        temporary = Path(tempfile.mkdtemp(prefix=FOLDER_PREFIX))
         try:
-            yield made
+            yield temporary
         finally:
-            remove_folder(made)
+            remove_folder(temporary)
     elif chosen.exists() and any(chosen.iterdir()):
         raise ApiError(
             Exit.REFUSED.slug,

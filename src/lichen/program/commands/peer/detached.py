@@ -26,8 +26,10 @@ def save_given(session: Session) -> None:
     """Write a command's flags and variables to the config file. Raises ApiError."""
     from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
 
-    given = {name: settings.plain(each) for name, each in session.given().items() if name != "home"}
-    change_config(session.home.directory, given)
+    values = {
+        name: settings.plain(value) for name, value in session.given().items() if name != "home"
+    }
+    change_config(session.home.directory, values)
 
 
 async def start_peer(session: Session) -> None:
@@ -85,7 +87,9 @@ def _read(log: Path) -> str:
 def _failure(code: int, output: str) -> ApiError:
     """Return the error for a peer that has ended, with what it printed besides log entries."""
     lines = dict.fromkeys(line for line in output.splitlines() if not line.startswith("timestamp="))
-    slug = next((slug for slug, each in EXIT_CODES.items() if each == code), Exit.FAILED.slug)
+    slug = next(
+        (slug for slug, slug_code in EXIT_CODES.items() if slug_code == code), Exit.FAILED.slug
+    )
     reason = "\n".join(list(lines)[-REASON_LINES_MAX:])
     silent = _("It ended with exit code {code}. For details, run: lichen start").format(code=code)
     return ApiError(slug, _("Lichen could not start."), reason or silent)

@@ -96,18 +96,18 @@ class EventPrinter:
         if notice.topic == "introduced" and notice.peer:
             names.forget(notice.peer)
         if notice.topic == "message":
-            words = await _message_words(client, notice, names)
+            line = await _message_words(client, notice, names)
             if not notice.audited:
-                words += "  " + self._out.style(_("not checked yet"), "dim")
-            await self._line(words)
+                line += "  " + self._out.style(_("not checked yet"), "dim")
+            await self._line(line)
             return
         await names.learn(filter(None, (notice.peer, notice.feed)))
         await self._line(format_notice(notice, names))
 
-    async def _line(self, words: str) -> None:
-        if words:
+    async def _line(self, text: str) -> None:
+        if text:
             at = self._out.style(time.strftime("%H:%M:%S"), "dim")
-            await self._out.write_async(text_line(f"{at}  {words}"))
+            await self._out.write_async(text_line(f"{at}  {text}"))
 
 
 class _MessageCounter:
@@ -140,11 +140,11 @@ class _MessageCounter:
 
 
 def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
-    words = ngettext("{count} new message", "{count} new messages", count)
+    template = ngettext("{count} new message", "{count} new messages", count)
     if peer:
-        words += " " + _("via {name}")
-    words += " " + _("({rate} per second)")
-    return words.format(
+        template += " " + _("via {name}")
+    template += " " + _("({rate} per second)")
+    return template.format(
         count=WORDS.number(count), name=names.name(peer), rate=WORDS.number(round(rate))
     )
 

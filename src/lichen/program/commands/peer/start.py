@@ -83,16 +83,18 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         from lichen.features.migration.commands.ssb_folder import migrate_before_start  # noqa: PLC0415
 
         session, folder = asyncio.run(migrate_before_start(session, as_ssb_server))
-    given = session.given()
-    run = _Run(session, cast("int | None", given.get("web_port")), autostart, is_opened=is_opened)
+    setting_values = session.given()
+    run = _Run(
+        session, cast("int | None", setting_values.get("web_port")), autostart, is_opened=is_opened
+    )
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.translate(missing.words)}\n{WORDS.translate(missing.remedy)}")
     for error in broken_commands():
         session.out.warning(error)
     if session.home.server_kind == "pub":
-        words = _("This runs the pub's identity as an ordinary peer. To run the pub: {command}")
-        session.out.alert(words.format(command=session.home.start_command))
-    chosen = msgspec.structs.replace(
+        template = _("This runs the pub's identity as an ordinary peer. To run the pub: {command}")
+        session.out.alert(template.format(command=session.home.start_command))
+    peer_settings = msgspec.structs.replace(
         session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )
     try:
@@ -100,12 +102,12 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
             log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
             code = run_service(
                 session.home,
-                chosen,
+                peer_settings,
                 apps,
                 announce=run.printer.announce,
                 on_ready=run.ready,
-                frontend=run.frontend if given.get(WEB.name, WEB.default) else nullcontext,
-                on_wait=lambda words: session.out.info(WORDS.translate(words)),
+                frontend=run.frontend if setting_values.get(WEB.name, WEB.default) else nullcontext,
+                on_wait=lambda phrase: session.out.info(WORDS.translate(phrase)),
             )
     except ApiError as error:
         if error.slug == Exit.LOCKED.slug:
@@ -161,8 +163,8 @@ async def _hint_for_holder(session: Session) -> str:
             session.checking(peer),
         ):
             if peer is not None and await has_web_app(peer):
-                words = _("Lichen is already running. To use it in your browser: {command}")
-                return words.format(command=shell.join(["lichen", "open", *session.named_home]))
+                template = _("Lichen is already running. To use it in your browser: {command}")
+                return template.format(command=shell.join(["lichen", "open", *session.named_home]))
     except ApiError as error:
         session.out.alert(" ".join(error.translate(WORDS)))
     except TimeoutError:

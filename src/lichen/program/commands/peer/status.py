@@ -55,11 +55,11 @@ async def status_command(session: Session) -> None:
         if session.out.is_json:
             session.out.line_of_json(status)
             return
-        ways = await reach_rows(client, status.reach) if status.reach else []
+        reachability_rows = await reach_rows(client, status.reach) if status.reach else []
     print_labelled(session.out, _status_rows(status))
-    if ways:
+    if reachability_rows:
         session.out.text("")
-        print_labelled(session.out, ways)
+        print_labelled(session.out, reachability_rows)
     if status.lan.problems:
         from lichen.program.commands.peer.connections import warn_of_lan  # noqa: PLC0415 (rare)
 
@@ -87,24 +87,24 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
         rows.append((label, format_indexing(status.folding)))
     if waiting := status.unaudited:
         rate = round(status.audit.rate) if status.audit else 0
-        words = ngettext(
+        template = ngettext(
             "{n} message still to be checked; {rate} per second",
             "{n} messages still to be checked; {rate} per second",
             waiting,
         )
-        text = words.format(n=WORDS.number(waiting), rate=WORDS.number(rate))
+        text = template.format(n=WORDS.number(waiting), rate=WORDS.number(rate))
         if status.audit and (left_s := status.audit.left_s):
             text += ". " + _("About {left} left.").format(left=WORDS.duration(left_s))
         rows.append((_("signatures"), text))
     if distrusted := status.distrusted_peers:
-        words = ngettext(
+        template = ngettext(
             "{n} peer once sent messages with invalid signatures; everything it sends is now "
             "fully checked. What to do: lichen doctor",
             "{n} peers once sent messages with invalid signatures; everything they send is now "
             "fully checked. What to do: lichen doctor",
             len(distrusted),
         )
-        rows.append((_("distrusted"), words.format(n=WORDS.number(len(distrusted)))))
+        rows.append((_("distrusted"), template.format(n=WORDS.number(len(distrusted)))))
         rows += [("", peer) for peer in distrusted]
     rows += [(_("address"), address) for address in status.addresses]
     if status.proxy:
@@ -118,8 +118,8 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
         reason = WORDS.translate(phrase_of(status.write_trouble.reason))
         rows.append((_("disk"), _("cannot write to disk: {reason}").format(reason=reason)))
     if damage := status.damage:
-        words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
-        rows.append((_("disk"), words.format(reason=WORDS.translate(phrase_of(damage)))))
+        template = _("damaged: {reason}. Repair it with: lichen fsck --heal")
+        rows.append((_("disk"), template.format(reason=WORDS.translate(phrase_of(damage)))))
     if publishing := publishing_words(status):
         rows.append((_("publishing"), " ".join(publishing)))
     if status.backups and status.backups.folder:
@@ -129,12 +129,12 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
     if limited := limited_words(status.limited_feeds or ()):
         rows.append((_("disk"), limited))
     if forked := status.forked_feeds:
-        words = ngettext(
+        template = ngettext(
             "{n} feed; new messages in it are not accepted",
             "{n} feeds; new messages in them are not accepted",
             len(forked),
         )
-        rows.append((_("forked"), words.format(n=WORDS.number(len(forked)))))
+        rows.append((_("forked"), template.format(n=WORDS.number(len(forked)))))
     return rows
 
 
@@ -171,14 +171,16 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     from lichen.node.runtime.home import NotForServer  # noqa: PLC0415
 
     def show(
-        check: str, verdict: str, words: str, remedy: str = "", feeds: tuple[str, ...] = ()
+        check: str, verdict: str, message: str, remedy: str = "", feeds: tuple[str, ...] = ()
     ) -> None:
         if is_redacted:
             directory = session.home.directory
-            words, remedy = redact(words, directory), redact(remedy, directory)
+            message, remedy = redact(message, directory), redact(remedy, directory)
             feeds = tuple(redact(feed, directory) for feed in feeds)
-        shown = _ShownFinding(check=check, verdict=verdict, feeds=feeds, words=words, remedy=remedy)
-        _show_finding(session.out, shown)
+        finding = _ShownFinding(
+            check=check, verdict=verdict, feeds=feeds, words=message, remedy=remedy
+        )
+        _show_finding(session.out, finding)
 
     try:
         session.configured(session.home, lambda warning: show("config", "warn", warning))
@@ -190,8 +192,8 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
         show("open", "fail", message, hint)
         return error.exit_code
     for finding in findings:
-        words, remedy = words_and_remedy(finding)
-        show(finding.check, finding.verdict, words, remedy, finding.feeds)
+        cause, remedy = words_and_remedy(finding)
+        show(finding.check, finding.verdict, cause, remedy, finding.feeds)
     for problem in broken_commands():
         show("apps", "warn", problem, _("Update the app, or tell its author."))
     if any(finding.verdict == "fail" for finding in findings):
@@ -204,8 +206,8 @@ def _show_finding(out: Output, finding: _ShownFinding) -> None:
         out.line_of_json(finding)
         return
     verdict = finding.verdict
-    shown = out.style(f"{verdict:<4}", _VERDICT_STYLES.get(verdict, "bold"))
-    out.text(f"{shown}  {finding.check}: {finding.words}")
+    label = out.style(f"{verdict:<4}", _VERDICT_STYLES.get(verdict, "bold"))
+    out.text(f"{label}  {finding.check}: {finding.words}")
     if finding.remedy:
         out.text(f"      {finding.remedy}")
     for feed in finding.feeds:
@@ -227,7 +229,7 @@ def redact(value: str, directory: Path) -> str:
     """Return a text with its ids, addresses and paths replaced."""
     # Replace known paths first: they may contain spaces, so no pattern can find their ends.
     known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
-    for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):
+    for path, label in (*known.items(), *((parent, "<path>") for parent in directory.parents)):
         plain = str(path)
         texts = (plain, shell.quote(plain).strip("'\""), plain.replace("\\", "\\\\"))  # as in repr
         spellings = "|".join(map(re.escape, texts))

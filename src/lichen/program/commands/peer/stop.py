@@ -30,18 +30,18 @@ async def stop_command(session: Session) -> None:
     """
     was_running = await stop_peer(session)
     if session.home.server_kind is None:
-        words = _("The peer has stopped.") if was_running else _("No peer is running here.")
+        message = _("The peer has stopped.") if was_running else _("No peer is running here.")
     elif was_running:
-        words = _("The server has stopped.")
+        message = _("The server has stopped.")
     elif error := silent_server_error(session):
         raise error
     else:
-        words = _("The server is not running.")
-    session.out.value({"wasRunning": was_running}, words)
+        message = _("The server is not running.")
+    session.out.value({"wasRunning": was_running}, message)
 
 
 def silent_server_error(session: Session) -> ApiError | None:
-    """Return what to say of a server's folder in which nobody answered; None if it is unused.
+    """Return the error for a server that does not answer; None if its folder is not locked.
 
     Rooms up to version 0.5.0 have no socket for commands.
     """
@@ -71,9 +71,9 @@ async def stop_peer(session: Session) -> bool:
             while _is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)
     except TimeoutError:
-        words = _("The peer has not stopped within {seconds} seconds.").format(seconds=STOP_S_MAX)
+        message = _("The peer has not stopped within {seconds} seconds.").format(seconds=STOP_S_MAX)
         hint = _("Try again. If it does not respond, end its process; no message is lost.")
-        raise ApiError(Exit.UNREACHABLE.slug, words, hint) from None
+        raise ApiError(Exit.UNREACHABLE.slug, message, hint) from None
     return True
 
 

@@ -97,15 +97,17 @@ async def completion_command(
         session.out.value({"shell": shell, "script": SCRIPTS[shell]}, SCRIPTS[shell])
         return
     (*before, typed), quote = _split(line)
-    for value, words in (await find_candidates(before[1:], typed)).items():
+    for value, description in (await find_candidates(before[1:], typed)).items():
         if shell == "bash":
             text = _for_bash(value, typed, word, quote)
         elif shell == "zsh":
-            text = re.sub(r"([:\\])", r"\\\1", value) + (f":{safe_line(words)}" if words else "")
+            text = re.sub(r"([:\\])", r"\\\1", value) + (
+                f":{safe_line(description)}" if description else ""
+            )
         else:
-            text = f"{value}\t{safe_line(words)}"
+            text = f"{value}\t{safe_line(description)}"
         if text:
-            session.out.value({"word": value, "words": words}, text)
+            session.out.value({"word": value, "words": description}, text)
 
 
 def _split(line: str) -> tuple[list[str], str]:
@@ -157,13 +159,19 @@ class Position:
     def options(self) -> dict[str, click.Option]:
         """Return the options of the command by flag."""
         params = self.context.command.get_params(self.context)
-        shown = (each for each in params if isinstance(each, click.Option) and not each.hidden)
-        return {flag: each for each in shown for flag in (*each.opts, *each.secondary_opts)}
+        options = (
+            param for param in params if isinstance(param, click.Option) and not param.hidden
+        )
+        return {
+            flag: option for option in options for flag in (*option.opts, *option.secondary_opts)
+        }
 
     @property
     def parameter(self) -> click.Parameter | None:
         """Return the parameter that the next word belongs to."""
-        params = (each for each in self.context.command.params if isinstance(each, click.Argument))
+        params = (
+            param for param in self.context.command.params if isinstance(param, click.Argument)
+        )
         due = (p for no, p in enumerate(params) if no == len(self.arguments) or p.nargs < 0)
         return self.option or next(due, None)
 
@@ -193,20 +201,24 @@ async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
     if position.option is None and typed.startswith("-"):
         if sign:
             values = await find_candidates([*before, flag], value)
-            return {f"{flag}={word}": words for word, words in values.items()}
-        found = {flag: option.help or "" for flag, option in position.options.items()}
+            return {f"{flag}={word}": description for word, description in values.items()}
+        candidates = {flag: option.help or "" for flag, option in position.options.items()}
     elif (param := position.parameter) is None:
-        found = _commands(position)
+        candidates = _commands(position)
     elif param.name == "topic":
-        found = _commands(Position(position.arguments))
+        candidates = _commands(Position(position.arguments))
         if position.context.info_name == "help" and not position.arguments:
-            found |= dict.fromkeys(TOPICS, "")
+            candidates |= dict.fromkeys(TOPICS, "")
     elif param.name == "setting":
-        found = {name: setting.help for name, setting in BY_NAME.items()}
+        candidates = {name: setting.help for name, setting in BY_NAME.items()}
     else:
-        words = _choices(param, position) or await _names(param, position.home, typed)
-        found = dict.fromkeys(words, "")
-    return {word: found[word] for word in found if word.casefold().startswith(typed.casefold())}
+        choices = _choices(param, position) or await _names(param, position.home, typed)
+        candidates = dict.fromkeys(choices, "")
+    return {
+        word: candidates[word]
+        for word in candidates
+        if word.casefold().startswith(typed.casefold())
+    }
 
 
 def _commands(position: Position) -> dict[str, str]:
@@ -232,8 +244,10 @@ async def _names(param: click.Parameter, directory: str | None, typed: str) -> l
         home = find_home(directory)
         if kind is not None and (home.directory / LOG_FILE).exists():  # create no identity
             async with connect(home, Settings()) as client, asyncio.timeout(WAIT_S_MAX):
-                found = await _ask(client, "channel" if sigil == "#" else kind, typed[len(sigil) :])
-            names = {safe_line(text_member(each, "name")) for each in found}
+                results = await _ask(
+                    client, "channel" if sigil == "#" else kind, typed[len(sigil) :]
+                )
+            names = {safe_line(text_member(result, "name")) for result in results}
             # A name that begins with a hyphen would be read as an option.
             return sorted(sigil + name for name in names if name and (sigil + name)[0] != "-")
     return []
@@ -247,20 +261,20 @@ async def _ask(client: "Client", kind: str, typed: str) -> list[JsonValue]:
     if kind == "group":
         return list_member(await client.call("groups.list"))
     if kind == "repo":
-        return [each async for each in client.source("git.list", {"limit": PAGE_MAX})]
+        return [repo async for repo in client.source("git.list", {"limit": PAGE_MAX})]
     if kind == "circle":
-        lists = (client.source("circles.list", {"others": each}) for each in (False, True))
-        return [each for listed in lists async for each in listed]
-    found: list[JsonValue] = []
+        lists = (client.source("circles.list", {"others": others}) for others in (False, True))
+        return [circle for listed in lists async for circle in listed]
+    results: list[JsonValue] = []
     if kind == "person":
         for which in ("follows", "followers", "nearby", "blocked"):
-            asked: JsonValue = {"kind": which, "name": typed, "limit": PAGE_MAX}
-            found += list_member(await client.call("social.people", asked), "people")
-        return found
+            query: JsonValue = {"kind": which, "name": typed, "limit": PAGE_MAX}
+            results += list_member(await client.call("social.people", query), "people")
+        return results
     before = None
     for _page in range(CHANNEL_PAGES_MAX):
         answer = await client.call("social.channels", {"before": before})
-        found += [*list_member(answer, "subscribed"), *list_member(answer, "others")]
+        results += [*list_member(answer, "subscribed"), *list_member(answer, "others")]
         if not (before := member(answer, "olderBefore")):
             break
-    return found
+    return results

@@ -73,10 +73,10 @@ def list_command(session: Session, origin: bool) -> None:
     """List all settings. Passwords and the keys of other networks are hidden."""
     rows = []
     for name, (value, kind, source) in _in_force(session).items():
-        shown = _without_secrets(name, value)
+        masked_value = _without_secrets(name, value)
         if session.out.is_json:
-            session.out.line_of_json(_record(name, shown, kind, source))
-        rows.append([name, _text(shown), *[f"{kind} {source}"] * origin])
+            session.out.line_of_json(_record(name, masked_value, kind, source))
+        rows.append([name, _text(masked_value), *[f"{kind} {source}"] * origin])
     if not session.out.is_json:
         session.out.table([_("Setting"), _("Value"), *[_("Origin")] * origin], rows)
 
@@ -97,12 +97,12 @@ def get_command(session: Session, setting: str, origin: bool) -> None:
 @click.argument("value")
 async def set_command(session: Session, setting: str, value: str) -> None:
     """Change a setting. For the names, see: lichen help settings."""
-    found = _find(setting)
+    declared = _find(setting)
     try:
-        parsed = found.parse(value.strip())
+        parsed = declared.parse(value.strip())
     except click.BadParameter as error:
-        raise usage_error(f"{found.name}: {error.message}") from error
-    await _change(session, found, settings.plain(parsed))
+        raise usage_error(f"{declared.name}: {error.message}") from error
+    await _change(session, declared, settings.plain(parsed))
 
 
 @command("unset", examples=("lichen config unset port",))
@@ -142,13 +142,13 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
             await SaveSetting(name, saved).call(client)
         session.out.info(_("Saved."))
     else:
-        words = _("Saved in {path}. This takes effect at the next start.")
-        session.out.info(words.format(path=config_path(directory)))
+        template = _("Saved in {path}. This takes effect at the next start.")
+        session.out.info(template.format(path=config_path(directory)))
     if session.out.is_json:
         session.out.line_of_json({"name": name, "value": _without_secrets(name, value)})
     if setting.from_environment() is not None:
-        words = _("The variable {name} is set, and takes precedence.")
-        session.out.warning(words.format(name=setting.variable))
+        template = _("The variable {name} is set, and takes precedence.")
+        session.out.warning(template.format(name=setting.variable))
 
 
 def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
@@ -161,7 +161,7 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     defaults = {setting.name: setting.default for setting in settings.START}
     defaults["lan"] = LAN_WORDS[default_lan(session.home, saved)]
     saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
-    found: dict[str, tuple[Plain, str, str]] = {}
+    in_force: dict[str, tuple[Plain, str, str]] = {}
     for setting in settings.START:
         name = setting.name
         layers = (
@@ -172,10 +172,10 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
             (saved.get(name), "saved", directory / LOCAL_FILE),
             (getattr(bound, name, None), "saved", directory / LOG_FILE),
         )
-        given = (layer for layer in layers if layer[0] is not None)
-        value, kind, source = next(given, (defaults[name], "default", ""))
-        found[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
-    return found
+        set_layers = (layer for layer in layers if layer[0] is not None)
+        value, kind, source = next(set_layers, (defaults[name], "default", ""))
+        in_force[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
+    return in_force
 
 
 def _record(name: str, value: Plain, kind: str, source: str) -> JsonValue:

@@ -63,10 +63,10 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
             path.write_text(text + "\n", encoding="ascii")
     except OSError as error:
         reason = reason_of(error)
-        words = _("The folder {path} cannot be used: {words}.")
+        template = _("The folder {path} cannot be used: {words}.")
         raise ApiError(
             (Exit.LIMIT if reason == DISK_FULL else Exit.REFUSED).slug,
-            words.format(path=folder, words=WORDS.translate(phrase_of(reason))),
+            template.format(path=folder, words=WORDS.translate(phrase_of(reason))),
         ) from error
     session.out.value({"folder": str(folder), "pages": len(written)}, str(folder))
     session.out.info(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))
@@ -76,8 +76,8 @@ def _pages_of(topic: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     if topic != (HELPER,):
         position = Position(without_list_verb(list(topic)))
         if position.arguments:
-            words = _("There is no command {name}.")
-            raise usage_error(words.format(name=" ".join(topic)))
+            template = _("There is no command {name}.")
+            raise usage_error(template.format(name=" ".join(topic)))
         yield from _pages_below(position.context)
     if topic in {(), (HELPER,)}:
         yield HELPER, _helper_page()
@@ -85,8 +85,8 @@ def _pages_of(topic: tuple[str, ...]) -> Iterator[tuple[str, str]]:
 
 def _pages_below(context: click.Context) -> Iterator[tuple[str, str]]:
     yield _name(context), _command_page(context)
-    for word in summaries(context):
-        yield from _pages_below(Position([*context.command_path.split()[1:], word]).context)
+    for subcommand in summaries(context):
+        yield from _pages_below(Position([*context.command_path.split()[1:], subcommand]).context)
 
 
 def _name(context: click.Context) -> str:
@@ -94,40 +94,45 @@ def _name(context: click.Context) -> str:
 
 
 def _command_page(context: click.Context) -> str:
-    made = context.command
-    above = context.parent
+    described = context.command
+    parent = context.parent
     name = _name(context)
-    listed = summaries(above) if above else {}
-    summary = listed.get(str(context.info_name)) or made.get_short_help_str(200)
-    options = (each for each in made.get_params(context) if isinstance(each, click.Option))
-    exits = getattr(made, "exits", ()) if above else Exit
+    listed = summaries(parent) if parent else {}
+    summary = listed.get(str(context.info_name)) or described.get_short_help_str(200)
+    options = (param for param in described.get_params(context) if isinstance(param, click.Option))
+    exits = getattr(described, "exits", ()) if parent else Exit
     sections = {
-        "SYNOPSIS": _text(" ".join([context.command_path, *made.collect_usage_pieces(context)])),
-        "DESCRIPTION": _text(made.help or ""),
+        "SYNOPSIS": _text(
+            " ".join([context.command_path, *described.collect_usage_pieces(context)])
+        ),
+        "DESCRIPTION": _text(described.help or ""),
         "COMMANDS": _list(summaries(context).items()),
-        "OPTIONS": _list(filter(None, (each.get_help_record(context) for each in options))),
-        "EXAMPLES": _verbatim(getattr(made, "examples", ()) if above else EXAMPLES),
+        "OPTIONS": _list(filter(None, (option.get_help_record(context) for option in options))),
+        "EXAMPLES": _verbatim(getattr(described, "examples", ()) if parent else EXAMPLES),
         "EXIT STATUS": _list((str(int(code)), code.words) for code in exits),
     }
-    others = [_name(above) if above else HELPER, *(f"{name}-{each}" for each in summaries(context))]
+    others = [
+        _name(parent) if parent else HELPER,
+        *(f"{name}-{subcommand}" for subcommand in summaries(context)),
+    ]
     return _page(name, summary, sections, others)
 
 
 def _helper_page() -> str:
-    words = _("Git runs this program for ssb:// URLs. See lichen git --help.")
+    summary = _("Git runs this program for ssb:// URLs. See lichen git --help.")
     variables = {
         "LICHEN_HOME": _("The data folder; without it, the git setting lichen.home counts."),
         "LICHEN_GIT_WAIT": _("Seconds to wait for missing data from other peers."),
     }
     sections = {
         "SYNOPSIS": _text(f"{HELPER} REMOTE URL"),
-        "DESCRIPTION": _text(words),
+        "DESCRIPTION": _text(summary),
         "ENVIRONMENT": _list(variables.items()),
         "EXAMPLES": _verbatim(
             ("lichen git create garden", "git push ssb main", "git clone ssb://ID garden")
         ),
     }
-    return _page(HELPER, words, sections, ("lichen-git", "git"))
+    return _page(HELPER, summary, sections, ("lichen-git", "git"))
 
 
 def _page(name: str, summary: str, sections: Mapping[str, str], others: Iterable[str]) -> str:
@@ -150,7 +155,9 @@ def _text(text: str) -> str:
 
 
 def _list(rows: Iterable[tuple[str, str]]) -> str:
-    return "\n".join(f".TP\n\\fB{_escape(term)}\\fR\n{_text(words)}" for term, words in rows)
+    return "\n".join(
+        f".TP\n\\fB{_escape(term)}\\fR\n{_text(description)}" for term, description in rows
+    )
 
 
 def _verbatim(lines: Iterable[str]) -> str:
