@@ -75,10 +75,10 @@ def audit_page(page: Page) -> None:
         for light in sized((main_light,), ("light", "dark")):
             page.emulate_media(color_scheme=light, reduced_motion="reduce")
             # The other rules do not depend on the theme.
-            found = page.evaluate(RUN_AXE, None if light == main_light else ["color-contrast"])
-            assert found["violations"] == [], (page.url, size, light, found["violations"])
-            assert found["contrasts"] or found["paints"], "the contrasts were not looked at"
-            _passed_paints.update(found["paints"])
+            report = page.evaluate(RUN_AXE, None if light == main_light else ["color-contrast"])
+            assert report["violations"] == [], (page.url, size, light, report["violations"])
+            assert report["contrasts"] or report["paints"], "the contrasts were not looked at"
+            _passed_paints.update(report["paints"])
     for size in (NARROWEST, ZOOMED):
         page.set_viewport_size(size)
         assert (too_wide := page.evaluate(TOO_WIDE)) == [], (page.url, size, too_wide)

@@ -17,9 +17,9 @@ FONTS = ("fonts-noto-core", "fonts-noto-color-emoji", "fonts-droid-fallback")
 
 def find_browser() -> str | None:
     """Return the path of a browser, None where there is none."""
-    named = os.environ.get(VARIABLE)
-    if named:
-        return shutil.which(named)
+    program = os.environ.get(VARIABLE)
+    if program:
+        return shutil.which(program)
     return next((path for path in map(shutil.which, NAMES) if path), None)
 
 

@@ -42,8 +42,8 @@ class _Reusable:
 
     def clear(self) -> None:
         while self._origins:
-            asked = {"origin": self._origins.pop(), "storageTypes": "local_storage,indexeddb"}
-            self._devtools.send("Storage.clearDataForOrigin", asked)
+            parameters = {"origin": self._origins.pop(), "storageTypes": "local_storage,indexeddb"}
+            self._devtools.send("Storage.clearDataForOrigin", parameters)
         self.context.clear_permissions()
         self.context.clear_cookies()
 

@@ -30,13 +30,13 @@ from reader_terminals import blocks_of
 from windows import FLAGS, NARROW, WebPeer
 
 ROOM = "room.example.org"
-BLOCKS = [each for each in blocks_of("guides/street.md") if each.startswith("lichen ")]
+BLOCKS = [block for block in blocks_of("guides/street.md") if block.startswith("lichen ")]
 LICHEN = (sys.executable, "-m", "lichen")
 
 
 def block_with(command: str) -> str:
     """Return the one block of the guide that has a command."""
-    (block,) = (each for each in BLOCKS if f"lichen {command}" in each)
+    (block,) = (block for block in BLOCKS if f"lichen {command}" in block)
     return block
 
 
@@ -46,9 +46,11 @@ class HostedStreet:
     def __init__(self, folder: Path, stack: ExitStack, *, has_room: bool) -> None:
         self.folder = folder
         self._stack = stack
-        made = stack.enter_context(homes("public", "strict" if has_room else "public", "public"))
+        households = stack.enter_context(
+            homes("public", "strict" if has_room else "public", "public")
+        )
         self.server, self.computer, self.mobile = (
-            each.machine.with_file("/etc/hosts", folder / "hosts") for each in made
+            home.machine.with_file("/etc/hosts", folder / "hosts") for home in households
         )
         domain, front = (ROOM, self.server) if has_room else ("example.org", self.computer)
         names = f"{front.host} {domain} mill-lane.{domain} ana.{domain}"

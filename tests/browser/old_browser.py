@@ -30,7 +30,7 @@ def make_old(page: Page, keep: Collection[str] = ()) -> None:
     """Remove the features from every document that a page opens from now on."""
     missing = _missing() | {
         "globals": [name for name in _missing()["globals"] if name not in keep],
-        "members": [each for each in _missing()["members"] if each[1] not in keep],
+        "members": [member for member in _missing()["members"] if member[1] not in keep],
     }
     remove = (HERE / "old_browser.js").read_text("utf-8").rstrip(";\n")
     page.add_init_script(f"({remove})({json.dumps(missing)})")

@@ -10,7 +10,9 @@ _run = RequestResponseCycle.run_asgi
 
 async def _run_without_headers(cycle: RequestResponseCycle, app: ASGIApp) -> None:
     headers = cycle.scope["headers"]
-    cycle.scope["headers"] = [each for each in headers if not each[0].startswith(b"sec-fetch-")]
+    cycle.scope["headers"] = [
+        header for header in headers if not header[0].startswith(b"sec-fetch-")
+    ]
     await _run(cycle, app)
 
 

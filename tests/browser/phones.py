@@ -47,8 +47,8 @@ class Effort(msgspec.Struct):
 
     def add_tap(self, target: Locator) -> None:
         target.evaluate("(element) => element.scrollIntoViewIfNeeded()")
-        opened, words = target.page.evaluate(f"[performance.timeOrigin, ({WORDS})()]")
-        self.pages[opened] = max(words, self.pages.get(opened, 0))
+        opened, word_count = target.page.evaluate(f"[performance.timeOrigin, ({WORDS})()]")
+        self.pages[opened] = max(word_count, self.pages.get(opened, 0))
         self.taps += 1
 
 
@@ -104,9 +104,9 @@ class Phone:
 
     def follow(self, *controls: str | Locator) -> None:
         """Press controls in turn, each of which leads to a page."""
-        for each in controls:
+        for control in controls:
             with self.page.expect_navigation():
-                self.tap(each)
+                self.tap(control)
 
     def act(self, *controls: str) -> None:
         """Open the menu on the page of a circle, and go on from there."""

@@ -113,9 +113,9 @@ CLOSED_PLACES = {"closed": "/", "closed-stale": "/enter/used-before"}
 """The pages that need no session."""
 
 
-def path_of(place: str, village: Village) -> str:
+def path_of(template: str, village: Village) -> str:
     """Return the path of a place, with the ids that it names."""
     ids = {"own": village.peer.feed, "missing": MISSING}
     ids |= {name: person.id for name, person in village.people.items()}
     ids |= village.messages
-    return place.format_map({name: segment_of(ref) for name, ref in ids.items()})
+    return template.format_map({name: segment_of(ref) for name, ref in ids.items()})

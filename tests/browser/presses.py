@@ -58,7 +58,7 @@ class Presser:
         page.on("requestfinished", self._see_end)
         page.on("requestfailed", self._see_end)
         page.on("domcontentloaded", lambda _: self._requests.clear())
-        page.on("dialog", lambda each: each.accept())
+        page.on("dialog", lambda dialog: dialog.accept())
 
     def explore(self, paths: Iterable[str]) -> None:
         """Do everything that can be reached from some pages, and leave ``last`` to the caller."""
@@ -73,15 +73,15 @@ class Presser:
         if step.key.startswith("script "):
             self._click(step.path, step.key)
             return
-        found = self._page.evaluate("step => presses.take(step)", step._asdict())
-        assert not found["hasLostText"], step.key
+        outcome = self._page.evaluate("step => presses.take(step)", step._asdict())
+        assert not outcome["hasLostText"], step.key
         self.pressed += [step.key] if step.key else []
-        self.declined += [step.key] if found["isDeclined"] else []
-        self._add_links(each for each in found["links"] if each != found["path"])
+        self.declined += [step.key] if outcome["isDeclined"] else []
+        self._add_links(link for link in outcome["links"] if link != outcome["path"])
         # Scripts come first, since they need the page as it still is.
-        for key in sorted(found["keys"], key=lambda each: each.startswith("script ")):
+        for key in sorted(outcome["keys"], key=lambda key: key.startswith("script ")):
             if self._is_new(key, self._public):
-                new = Step(found["path"], key, found["html"])
+                new = Step(outcome["path"], key, outcome["html"])
                 (self.last.append if _lateness(new) else self._steps.appendleft)(new)
 
     def rest(self) -> None:
@@ -141,4 +141,4 @@ class Presser:
 
 def _lateness(step: Step) -> int:
     keys = _ID.sub("", step.key)
-    return max((place for place, word in enumerate(LAST, 1) if word in keys), default=0)
+    return max((rank for rank, word in enumerate(LAST, 1) if word in keys), default=0)

@@ -52,8 +52,8 @@ def _take_all(browser: Browser, village: Village, newcomer: WebPeer) -> None:
         for name, path in CLOSED_PLACES.items():
             _take(window, name, path, theme)
         window.come_in()
-        for name, place in PLACES.items():
-            _take(window, name, path_of(place, village), theme)
+        for name, template in PLACES.items():
+            _take(window, name, path_of(template, village), theme)
         window.close()
         window = Window(browser, newcomer, is_plain=False, color_scheme=theme).come_in()
         for name, path in (("welcome", "/welcome"), ("people-empty", "/people")):

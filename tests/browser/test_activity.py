@@ -99,9 +99,9 @@ def test_requests_are_opened_dismissed_and_followed_without_scripts(
     ana.follow(eve, zed)
     window = open_window(ada)
     window.go("/activity")
-    for each in (eve, zed):
-        each.follow(ada.feed)
-        each.post(0, "Buy this", mentions=[ada.feed])
+    for stranger in (eve, zed):
+        stranger.follow(ada.feed)
+        stranger.post(0, "Buy this", mentions=[ada.feed])
     bring(ada, file, ana, eve, zed)
     expect(window.page.get_by_role("link", name="Requests")).to_have_text("Requests 2")
     expect(window.page).to_have_title("Activity · Lichen")

@@ -57,10 +57,10 @@ def choose(page: Page, *files: FilePayload) -> None:
 def until_seen(window: Window, name: str) -> None:
     """Open the page again until a picture is on it."""
     for _attempt in range(100):
-        found = window.page.get_by_role("img", name=name)
-        if found.count():
-            found.scroll_into_view_if_needed()
-            expect(found).to_have_js_property("naturalWidth", 120)
+        image = window.page.get_by_role("img", name=name)
+        if image.count():
+            image.scroll_into_view_if_needed()
+            expect(image).to_have_js_property("naturalWidth", 120)
             return
         window.page.wait_for_timeout(100)
         window.reload()
@@ -261,13 +261,13 @@ def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
     window.go("/write")
     page = window.page
     page.get_by_label("Your text").fill("Look")
-    for name, data, words in (
+    for name, data, reason in (
         ("photo.psd", b"8BPS" + bytes(99), "PSD"),
         ("none.txt", b"", "none.txt is empty"),
         ("large.zip", b"PK\3\4" + bytes(5_242_880), "it has 5.3 MB, and the limit is 5.2 MB"),
     ):
         choose(page, chosen(name, data))
-        expect(page.get_by_role("alert").filter(has_text=words)).to_be_visible()
+        expect(page.get_by_role("alert").filter(has_text=reason)).to_be_visible()
     expect(page.get_by_label("Your text")).to_have_value("Look")
     assert page.get_by_role("button", name="Publish").is_enabled()
     by_forms = open_window(two[0], java_script_enabled=False)
@@ -289,8 +289,8 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     ada.connect(bo.address)
     bo.wait_for({ada.feed: 1})
     out = picture("purple")
-    made = open_window(make_web_peer()).peer  # somebody else has the picture first
-    blob = made.add_blob(out)
+    holder = open_window(make_web_peer()).peer  # somebody else has the picture first
+    blob = holder.add_blob(out)
     ada.publish({"type": "post", "text": f"![A heron]({blob})"})
     bo.wait_for({ada.feed: 2})
     window = open_window(bo)
@@ -299,7 +299,7 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     expect(page.get_by_text("A heron")).to_be_visible()
     expect(page.get_by_text("Connected computers are being asked for it.")).to_be_visible()
     audit_page(page)
-    bo.connect(made.address)
+    bo.connect(holder.address)
     expect(page.get_by_role("img", name="A heron")).to_have_js_property("naturalWidth", 120)
     page.get_by_role("link", name="A heron").click()
     expect(page.get_by_role("dialog").get_by_role("img", name="A heron")).to_be_visible()

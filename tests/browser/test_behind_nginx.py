@@ -152,7 +152,9 @@ def link_to(box: bytes, key: bytes) -> str:
 
 
 def polls(requests: list[Request]) -> int:
-    return sum('"waits":true' in (each.post_data or "") for each in requests if "poll" in each.url)
+    return sum(
+        '"waits":true' in (request.post_data or "") for request in requests if "poll" in request.url
+    )
 
 
 @pytest.mark.parametrize("kind", ["device", "member"])
@@ -180,9 +182,9 @@ def test_a_large_photo_and_a_hundred_missing_ones(
     requests.clear()
     page.reload()
     receives(page, site, "Did they arrive?")
-    assert max(len(each.url) for each in requests) < URL_CHARACTERS_MAX
+    assert max(len(request.url) for request in requests) < URL_CHARACTERS_MAX
     for unwanted in ("watch=", "has="):
-        assert not [each.url for each in requests if unwanted in each.url]
+        assert not [request.url for request in requests if unwanted in request.url]
     site.friend.add_blob(boxes[-1])
     expect(missing).to_have_count(PHOTOS - 1)
     assert polls(requests) == 0
@@ -215,7 +217,7 @@ def test_a_refused_stream(
     assert polls(requests) > 0
     requests.clear()
     receives(page, site, "It is.")
-    assert not [each.url for each in requests if "/live?" in each.url]
+    assert not [request.url for request in requests if "/live?" in request.url]
     assert not page.evaluate("window.wasAway")
     with page.expect_request("**/live?*"):
         page.clock.fast_forward("05:00")

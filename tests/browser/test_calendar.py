@@ -31,8 +31,8 @@ def test_dates_are_picked_and_previewed(
     audit_page(page)
 
     typed = lines.input_value()
-    (kept,) = page.evaluate("Object.values(sessionStorage).map(atob)")
-    assert "Walk" not in kept
+    (draft,) = page.evaluate("Object.values(sessionStorage).map(atob)")
+    assert "Walk" not in draft
     page.reload()
     expect(lines).to_have_value(typed)
     expect(page.locator(".picker-day")).to_have_count(3)

@@ -17,8 +17,8 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     page.set_viewport_size(NARROW)
     window.go(f"/private/{segment_of(peer.feed)}")
     dates = ["2099-05-17", "2099-05-18", "2099-05-19"]
-    asked = {"kind": "date", "title": "Supper", "options": dates, "to": [peer.feed]}
-    key = peer.call("polls.ask", asked)["id"]
+    question = {"kind": "date", "title": "Supper", "options": dates, "to": [peer.feed]}
+    key = peer.call("polls.ask", question)["id"]
     card, rows, counts = map(page.locator, (".poll-card", ".poll-row", ".poll-count"))
     box = card.bounding_box()
     before = peer.received(peer.feed)
@@ -61,16 +61,21 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     window = open_window(peer)
     window.go("/")
     page = window.page
-    asked = {"kind": "date", "title": "Supper", "options": ["2099-05-17 18:00"], "circle": circle}
-    key = peer.call("polls.ask", asked)["id"]
+    question = {
+        "kind": "date",
+        "title": "Supper",
+        "options": ["2099-05-17 18:00"],
+        "circle": circle,
+    }
+    key = peer.call("polls.ask", question)["id"]
     expect(page.locator(".poll-card")).to_be_visible()
-    tea = peer.call("polls.ask", {**asked, "title": "Tea"})["id"]
+    tea = peer.call("polls.ask", {**question, "title": "Tea"})["id"]
     expect(page.get_by_text("Show what is new")).to_be_visible()
     expect(page.locator(".poll-card")).to_have_count(1)
 
     window.go(f"/circles/{segment_of(circle)}")
     peer.call("polls.close", {"id": tea, "anyway": True})
-    peer.call("polls.ask", {**asked, "title": "Lunch"})
+    peer.call("polls.ask", {**question, "title": "Lunch"})
     expect(page.locator("#questions")).to_contain_text("Lunch")
     expect(page.locator(".poll-title", has_text="Tea")).to_have_count(1)
     closed = page.get_by_role("heading", name="Closed questions")

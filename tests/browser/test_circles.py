@@ -39,18 +39,18 @@ def found_and_admit(ana: Phone, *others: Phone) -> None:
     ana.tap("Who can read it")
     ana.tap(ana.main.get_by_role("radio", name="Public"))
     ana.follow("Start the circle")
-    for each in others:
-        deliver(ana.peer, each.peer)
-        each.follow(circles_tab(each), "Mill Lane", "Ask to join")
-        each.sees("Waiting for Ana to admit you.")
+    for phone in others:
+        deliver(ana.peer, phone.peer)
+        phone.follow(circles_tab(phone), "Mill Lane", "Ask to join")
+        phone.sees("Waiting for Ana to admit you.")
     expect(circles_tab(ana).locator(".count")).to_have_text("2")
     ana.follow("2 people want to join", "Admit all", "Mill Lane")
     others[-1].sees("3 members")
 
 
 def decide(ana: Phone, ben: Phone) -> None:
-    asked = {"kind": "proposal", "title": "A bench", "body": HOSTILE, "circle": "Mill Lane"}
-    ana.peer.call("polls.ask", asked)
+    question = {"kind": "proposal", "title": "A bench", "body": HOSTILE, "circle": "Mill Lane"}
+    ana.peer.call("polls.ask", question)
     ana.home()
     ana.follow("A bench")
     ana.tap(REASON)
@@ -86,8 +86,8 @@ def pledge(ana: Phone, ben: Phone, cy: Phone) -> None:
     cy.sees("1 more person is needed to make 3.")
     expect(circles_tab(cy).locator(".count")).to_have_text("1")
     cy.answer("Clear the stream", 0)
-    for each in ana, cy:
-        each.sees("Met at 3 people")
+    for phone in ana, cy:
+        phone.sees("Met at 3 people")
     ana.audit()
     deliver(ana.peer, ben.peer, cy.peer)
     ben.page.reload()  # without scripts, his answer has led to the pledge itself

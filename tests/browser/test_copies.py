@@ -61,4 +61,6 @@ def test_an_open_chat_follows_a_message_to_its_reader(
     expect(warning).to_be_hidden()
     bystander.call("private.write", {"people": [own.feed], "text": "So is the bus."})
     expect(window.page.get_by_role("link", name="Chats").first).to_contain_text("1")
-    assert {each.method for each in requests if "stream=" in each.url} == {"POST"}, "it stays open"
+    assert {request.method for request in requests if "stream=" in request.url} == {"POST"}, (
+        "it stays open"
+    )

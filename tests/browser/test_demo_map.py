@@ -44,7 +44,7 @@ class Peers:
         async def ask() -> Any:
             async with running_peer(Home(self.folder / name.lower())) as client:
                 if client and is_source:
-                    return [each async for each in client.source(method, *args)]
+                    return [record async for record in client.source(method, *args)]
                 return client and await client.call(method, *args)
 
         try:
@@ -61,13 +61,15 @@ class Peers:
 
     def newest(self, name: str, text: str) -> Any:
         """Return the last message in a peer's log that has a text, or None."""
-        found = [each for each in self.log(name) if text in str(each["value"]["content"])]
-        return found[-1] if found else None
+        messages = [
+            message for message in self.log(name) if text in str(message["value"]["content"])
+        ]
+        return messages[-1] if messages else None
 
     def contents_with(self, name: str, *keys: str) -> dict[str, Any]:
         """Wait until a peer has some messages, and return all its contents by key."""
         while True:
-            contents = {each["key"]: each["value"]["content"] for each in self.log(name)}
+            contents = {message["key"]: message["value"]["content"] for message in self.log(name)}
             if contents.keys() >= {*keys}:
                 return contents
             time.sleep(0.2)
@@ -75,9 +77,9 @@ class Peers:
     def connections(self) -> set[frozenset[str]]:
         names = {feed: name for name, feed in self.feeds.items()}
         return {
-            frozenset((name, names[each["peer"]]))
+            frozenset((name, names[connection["peer"]]))
             for name in EVERYBODY
-            for each in self.call(name, "conn.peers") or ()
+            for connection in self.call(name, "conn.peers") or ()
         }
 
 
@@ -116,15 +118,15 @@ class Map:
         return self.drawing.locator(selector).evaluate_all("all => all.map(e => ({...e.dataset}))")
 
     def check_lines(self) -> None:
-        drawn = {frozenset(each["link"].split()) for each in self.lines("[data-state=up]")}
+        drawn = {frozenset(line["link"].split()) for line in self.lines("[data-state=up]")}
         assert drawn == self.peers.connections()
 
     def check_post(self, author: str, text: str) -> set[str]:
         """Compare arrows and answers with the logs, and return who has the post."""
         self.check_lines()
-        stored = {name: it for name in EVERYBODY if (it := self.peers.newest(name, text))}
+        stored = {name: message for name in EVERYBODY if (message := self.peers.newest(name, text))}
         arrows = self.lines("[data-state=up][data-receiver]")
-        assert sorted(each["receiver"] for each in arrows) == sorted(stored.keys() - {author})
+        assert sorted(arrow["receiver"] for arrow in arrows) == sorted(stored.keys() - {author})
         for arrow in arrows:
             receiver = arrow["receiver"]
             (sender,) = {*arrow["link"].split()} - {receiver}
@@ -165,35 +167,35 @@ def test_the_map_shows_what_the_peers_have(shown: Map, browser: Browser) -> None
     visit_in_arabic(shown, browser)
 
 
-def go_round_a_cut(shown: Map) -> None:
-    shown.play("A way round", "Cut and post")
-    assert shown.check_post(VISITOR, "Can you still hear me?") == {*EVERYBODY}
-    shown.expect_answer("Cladonia", "from Parmelia")
-    audit_page(shown.page)
+def go_round_a_cut(demo_map: Map) -> None:
+    demo_map.play("A way round", "Cut and post")
+    assert demo_map.check_post(VISITOR, "Can you still hear me?") == {*EVERYBODY}
+    demo_map.expect_answer("Cladonia", "from Parmelia")
+    audit_page(demo_map.page)
 
-    shown.press("Cut the link You \u2013 Usnea")
-    expect(shown.drawing.get_by_label("Mend the link You \u2013 Usnea")).to_be_focused()
-    shown.page.get_by_label("Your text").fill("Anybody there?")
-    shown.press("Cut and post")
-    shown.wait_for("stuck")
-    assert shown.check_post(VISITOR, "Anybody there?") == {VISITOR, "Snail"}
-    shown.press("Mend it")
-    shown.wait_for("none")
-    assert shown.check_post(VISITOR, "Anybody there?") == {*EVERYBODY}
+    demo_map.press("Cut the link You \u2013 Usnea")
+    expect(demo_map.drawing.get_by_label("Mend the link You \u2013 Usnea")).to_be_focused()
+    demo_map.page.get_by_label("Your text").fill("Anybody there?")
+    demo_map.press("Cut and post")
+    demo_map.wait_for("stuck")
+    assert demo_map.check_post(VISITOR, "Anybody there?") == {VISITOR, "Snail"}
+    demo_map.press("Mend it")
+    demo_map.wait_for("none")
+    assert demo_map.check_post(VISITOR, "Anybody there?") == {*EVERYBODY}
 
 
-def give_nicknames(shown: Map) -> None:
-    shown.play("Three names", "Give nicknames")
-    shown.expect_answer("Snail", "says “Pelly”")
-    peers = shown.peers
+def give_nicknames(demo_map: Map) -> None:
+    demo_map.play("Three names", "Give nicknames")
+    demo_map.expect_answer("Snail", "says “Pelly”")
+    peers = demo_map.peers
     called = {name: peers.call(name, "social.name", peers.feeds["Peltigera"]) for name in EVERYBODY}
     assert {*called.values()} == {"Peltigera (demo)", "Pelly", "Little one"}
     for name, nickname in called.items():
-        expect(shown.face(name)).to_contain_text(f"“{nickname.removesuffix(' (demo)')}”")
+        expect(demo_map.face(name)).to_contain_text(f"“{nickname.removesuffix(' (demo)')}”")
 
-    shown.face("Lobaria").press("Enter")
-    with shown.page.context.expect_page() as opened:
-        shown.press("Open Lobaria's app")
+    demo_map.face("Lobaria").press("Enter")
+    with demo_map.page.context.expect_page() as opened:
+        demo_map.press("Open Lobaria's app")
     with opened.value as tab:
         tab.wait_for_url("**/people/**")
         expect(tab.get_by_role("heading", level=1)).to_contain_text("Little one")
@@ -201,74 +203,74 @@ def give_nicknames(shown: Map) -> None:
         expect(tab.locator("#question")).to_have_text("What is Peltigera called?")
 
 
-def meet_the_stranger(shown: Map) -> None:
-    shown.play("A stranger", "Let Snail shout")
+def meet_the_stranger(demo_map: Map) -> None:
+    demo_map.play("A stranger", "Let Snail shout")
     # A later message has crossed the same link, so the insult has had time to.
-    later = shown.peers.call(VISITOR, "social.post", {"text": "All quiet"})
-    shown.peers.contents_with("Snail", later["message"]["key"])
-    assert shown.check_post("Snail", "only mould") == {"Snail"}
-    shown.press("Follow Snail")
-    expect(shown.page.locator("#count")).to_have_text("6 of 7", timeout=SCENE_MS)
-    assert shown.check_post("Snail", "only mould") == {*EVERYBODY} - {"Peltigera"}
+    later = demo_map.peers.call(VISITOR, "social.post", {"text": "All quiet"})
+    demo_map.peers.contents_with("Snail", later["message"]["key"])
+    assert demo_map.check_post("Snail", "only mould") == {"Snail"}
+    demo_map.press("Follow Snail")
+    expect(demo_map.page.locator("#count")).to_have_text("6 of 7", timeout=SCENE_MS)
+    assert demo_map.check_post("Snail", "only mould") == {*EVERYBODY} - {"Peltigera"}
 
 
-def buy_the_bicycle(shown: Map) -> None:
-    shown.play("A bicycle", "Buy the bicycle")
-    deal = shown.peers.newest(VISITOR, "market/accept")
+def buy_the_bicycle(demo_map: Map) -> None:
+    demo_map.play("A bicycle", "Buy the bicycle")
+    deal = demo_map.peers.newest(VISITOR, "market/accept")
     keys = {"offer": deal["value"]["content"]["offer"], "deal": deal["key"]}
     readers = {"deal": set(), "offer": set()}
     for name in EVERYBODY:
-        contents = shown.peers.contents_with(name, *keys.values())
+        contents = demo_map.peers.contents_with(name, *keys.values())
         answer = "cannot read it"
         for kind, key in keys.items():
             if isinstance(contents[key], dict):
                 readers[kind].add(name)
                 answer = f"can read the {kind}"
-        shown.expect_answer(name, answer)
+        demo_map.expect_answer(name, answer)
     assert readers == {"deal": {VISITOR, "Parmelia"}, "offer": {*MEMBERS}}
 
 
-def clone_the_repository(shown: Map) -> None:
-    shown.play("Git without a host", "Clone it")
-    shown.check_lines()
-    shown.expect_answer(VISITOR, "from Usnea")
-    shown.expect_answer("Xanthoria", "switched off")
-    assert shown.peers.call("Xanthoria", "whoami") is None
-    push = shown.peers.newest("Usnea", "Note the shadow")["value"]["content"]
-    for arrow in shown.lines("[data-receiver]"):
-        assert shown.peers.call(arrow["receiver"], "blobs.has", push["packs"][0]["link"])
-    folder = shown.page.locator(".tour-result > code").inner_text()
+def clone_the_repository(demo_map: Map) -> None:
+    demo_map.play("Git without a host", "Clone it")
+    demo_map.check_lines()
+    demo_map.expect_answer(VISITOR, "from Usnea")
+    demo_map.expect_answer("Xanthoria", "switched off")
+    assert demo_map.peers.call("Xanthoria", "whoami") is None
+    push = demo_map.peers.newest("Usnea", "Note the shadow")["value"]["content"]
+    for arrow in demo_map.lines("[data-receiver]"):
+        assert demo_map.peers.call(arrow["receiver"], "blobs.has", push["packs"][0]["link"])
+    folder = demo_map.page.locator(".tour-result > code").inner_text()
     head = subprocess.check_output(["git", "-C", folder, "rev-parse", "HEAD"], text=True)
     assert head.strip() == push["refs"]["refs/heads/main"]
-    audit_page(shown.page)
+    audit_page(demo_map.page)
 
 
-def complete_the_pledge(shown: Map) -> None:
-    shown.face("Parmelia").press("Enter")
-    shown.press("Switch off")
-    shown.expect_answer("Parmelia", "switched off")
-    shown.play("Acting together", "I will too", ends="stuck")
-    shown.press("Switch Parmelia on")
-    shown.wait_for("none")
-    key = shown.peers.newest(VISITOR, "Nobody can shift it alone")["key"]
-    shown.expect_answer("Cladonia", "switched off")
+def complete_the_pledge(demo_map: Map) -> None:
+    demo_map.face("Parmelia").press("Enter")
+    demo_map.press("Switch off")
+    demo_map.expect_answer("Parmelia", "switched off")
+    demo_map.play("Acting together", "I will too", ends="stuck")
+    demo_map.press("Switch Parmelia on")
+    demo_map.wait_for("none")
+    key = demo_map.peers.newest(VISITOR, "Nobody can shift it alone")["key"]
+    demo_map.expect_answer("Cladonia", "switched off")
     for name in {*EVERYBODY} - {"Cladonia"}:
-        poll = shown.peers.call(name, "polls.get", key)
+        poll = demo_map.peers.call(name, "polls.get", key)
         assert (poll and poll["isReached"]) == (True if name in MEMBERS else None)
-        shown.expect_answer(name, "enough have pledged" if poll else "cannot read it")
+        demo_map.expect_answer(name, "enough have pledged" if poll else "cannot read it")
 
-    shown.press("Switch Cladonia on")
+    demo_map.press("Switch Cladonia on")
     for name in MEMBERS:
-        expect(shown.face(name)).to_contain_text("we will do it", timeout=SCENE_MS)
-        assert shown.peers.call(name, "polls.get", key)["verdict"]["name"] == "met"
+        expect(demo_map.face(name)).to_contain_text("we will do it", timeout=SCENE_MS)
+        assert demo_map.peers.call(name, "polls.get", key)["verdict"]["name"] == "met"
 
 
-def visit_without_scripts(shown: Map, browser: Browser) -> None:
-    state = shown.page.context.storage_state()
+def visit_without_scripts(demo_map: Map, browser: Browser) -> None:
+    state = demo_map.page.context.storage_state()
     settings = {"storage_state": state, "java_script_enabled": False, "viewport": NARROW}
     with confined_context(browser, **settings) as context:
-        plain = Map(context.new_page(), shown.peers)
-        plain.page.goto(shown.page.url)
+        plain = Map(context.new_page(), demo_map.peers)
+        plain.page.goto(demo_map.page.url)
         plain.drawing.get_by_label("Cut the link Snail \u2013 You").click()
         expect(plain.drawing.get_by_label("Mend the link Snail \u2013 You")).to_be_visible()
         plain.page.get_by_role("link", name="Gossip").click()
@@ -278,12 +280,12 @@ def visit_without_scripts(shown: Map, browser: Browser) -> None:
         assert plain.check_post(VISITOR, "Without scripts") == {*EVERYBODY} - {"Snail"}
 
 
-def visit_in_arabic(shown: Map, browser: Browser) -> None:
-    state = shown.page.context.storage_state()
+def visit_in_arabic(demo_map: Map, browser: Browser) -> None:
+    state = demo_map.page.context.storage_state()
     with confined_context(browser, storage_state=state, locale="ar", viewport=NARROW) as context:
         page = context.new_page()
         for number in 3, 5, 1:
-            page.goto(re.sub(r"scene=\d", f"scene={number}", shown.page.url))
+            page.goto(re.sub(r"scene=\d", f"scene={number}", demo_map.page.url))
             labels = page.locator(".is-tall .tour-label > *")
             expect(labels).to_have_count(2 * len(EVERYBODY))
             assert labels.evaluate_all(CLIPPED_LABELS) == []

@@ -34,7 +34,7 @@ def test_the_menu_a_link_and_quitting(
     file = Path(peer.call("web.open", {"link": to_uri(peer.feed)})["file"])
     page.goto(file.as_uri())
     page.wait_for_url(f"{peer.origin}/people/{segment_of(peer.feed)}")
-    window.faults = [each for each in window.faults if each != f"request: {file.as_uri()}"]
+    window.faults = [fault for fault in window.faults if fault != f"request: {file.as_uri()}"]
     window.go("/settings")
     expect(page.get_by_role("link", name="Devices 1 browser")).to_be_visible()
 

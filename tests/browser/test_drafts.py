@@ -99,10 +99,10 @@ def test_a_slow_browser_is_not_taken_for_a_second_window(
     page.add_init_script(SLOW_LOCKS)
     page.clock.install()
     window.go("/write")
-    place = page.locator("form[data-keep] [name=draft]")
-    given = place.input_value()
+    draft_field = page.locator("form[data-keep] [name=draft]")
+    draft_id = draft_field.input_value()
     page.clock.run_for(10_000)
-    assert place.input_value() == given
+    assert draft_field.input_value() == draft_id
     page.get_by_label("Your text").fill("Slowly does it.")
     page.evaluate("answerLocks()")
     page.get_by_role("button", name="Publish").click()
@@ -202,9 +202,9 @@ def test_words_typed_while_the_peer_was_gone_outlive_the_window(
     expect(page.get_by_label("Your text")).to_have_value("I do. With bread.")
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("article").filter(has_text="I do. With bread.")).to_be_visible()
-    said = [text for _key, text in peer.messages(peer.feed) if "With bread." in text]
-    assert len(said) == 1
-    assert f'"branch":["{root}",' in re.sub(r"\s", "", said[0])
+    posts = [text for _key, text in peer.messages(peer.feed) if "With bread." in text]
+    assert len(posts) == 1
+    assert f'"branch":["{root}",' in re.sub(r"\s", "", posts[0])
 
 
 def test_a_draft_goes_on_in_another_browser_and_neither_loses_text(

@@ -119,8 +119,8 @@ def test_every_state_is_accessible_and_fits_a_phone(lake: Lake, open_window: Ope
     window.go(f"{lake.path}/add")
     page.get_by_label("Amount", exact=True).fill(LARGEST.replace(",", ""))
     assert page.locator("#amount").evaluate("field => field.scrollWidth <= field.clientWidth")
-    for way in ("Equally", "By shares"):
-        page.get_by_role("radio", name=way).check()
+    for split in ("Equally", "By shares"):
+        page.get_by_role("radio", name=split).check()
         audit(window, None, "333333333.00")
     page.get_by_role("radio", name="By amounts").check()
     page.get_by_label("Amount: You").fill("1")

@@ -114,14 +114,17 @@ class Laptop:
         """Link those packages from the tests' environment, which has the same versions."""
         steps = ["make", "--dry-run", "--always-make", "run"]
         locks = re.findall(r"-r (\S+)", subprocess.check_output(steps, cwd=PROJECT, text=True))
-        locked = "\n".join((PROJECT / each).read_text() for each in locks)
+        locked = "\n".join((PROJECT / lock).read_text() for lock in locks)
         wanted = {"lichen", *re.findall(r"(?m)^([\w-]+)==", locked)}
         venv.create(self._venv, symlinks=True)
         source = Path(sysconfig.get_path("purelib"))
         (target,) = self._venv.glob("lib/*/site-packages")
-        for each in metadata.distributions():
-            if re.sub("[_.]", "-", each.name.lower()) in wanted:
-                for name in {file.parts[0] for file in each.files or ()} - {"..", "__pycache__"}:
+        for distribution in metadata.distributions():
+            if re.sub("[_.]", "-", distribution.name.lower()) in wanted:
+                for name in {file.parts[0] for file in distribution.files or ()} - {
+                    "..",
+                    "__pycache__",
+                }:
                     (target / name).symlink_to(source / name)
         program = self._venv / "bin" / "lichen"
         script = Path(sys.executable).with_name("lichen").read_text().partition("\n")[2]
@@ -207,7 +210,8 @@ def admit(ana: Page, phone: Page) -> None:
 def vote(phone: Page, answer: int) -> None:
     button = phone.locator(".poll-card [aria-pressed]").nth(answer)
     with phone.expect_response(
-        lambda each: each.request.method == "POST" and "/live" not in each.url, timeout=SLOW_MS
+        lambda response: response.request.method == "POST" and "/live" not in response.url,
+        timeout=SLOW_MS,
     ):
         button.click(timeout=SLOW_MS)
     expect(button).to_have_attribute("aria-pressed", "true")

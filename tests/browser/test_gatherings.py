@@ -43,15 +43,15 @@ def attend_over_a_bad_line(page: Page) -> None:
 def test_announce_attend_change_and_remind(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one = make_web_peer()
+    host_peer = make_web_peer()
     other = make_web_peer()
-    befriend(one, other)
-    one.connect(other.address)
-    host = open_window(one, java_script_enabled=False).page
+    befriend(host_peer, other)
+    host_peer.connect(other.address)
+    host = open_window(host_peer, java_script_enabled=False).page
     guest = open_window(other).page
     Image.new("RGB", (300, 100), "green").save(tmp_path / "hall.png")
 
-    host.goto(f"{one.origin}/gatherings/new")
+    host.goto(f"{host_peer.origin}/gatherings/new")
     for label in ("Title", "Place (", "Description", "What the picture shows", "Time zone"):
         host.get_by_label(label).fill(HOSTILE)
     start = time.strftime("%Y-%m-%dT%H:%M", time.gmtime(time.time() + 15 * 3600))
@@ -63,7 +63,7 @@ def test_announce_attend_change_and_remind(
     host.get_by_role("button", name="Publish").click()
     expect(host.get_by_role("heading", level=1)).to_have_text(HOSTILE)
 
-    other.wait_for({one.feed: one.received(one.feed)})
+    other.wait_for({host_peer.feed: host_peer.received(host_peer.feed)})
     guest.goto(f"{other.origin}/gatherings")
     audit_page(guest)
     guest.get_by_role("link", name=HOSTILE).click()
@@ -96,7 +96,7 @@ def test_announce_attend_change_and_remind(
     guest.goto(f"{other.origin}/gatherings/calendar")
     audit_page(guest)
 
-    one.wait_for({other.feed: other.received(other.feed)})
+    host_peer.wait_for({other.feed: other.received(other.feed)})
     with host.expect_download() as download:
         host.get_by_role("link", name="Add to calendar").click()
     assert download.value.suggested_filename == "gathering.ics"

@@ -16,27 +16,30 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 def test_request_review_and_merge(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one = make_web_peer()
-    two = make_web_peer()
-    befriend(one, two)
-    one.connect(two.address)
-    repo = one.call("git.create", {"name": "notes"})
-    ours, theirs = (Work(tmp_path / "work", lichen_environment(each.home)) for each in (one, two))
-    ours.init().commit("First", {"a": "one\ntwo\n"})
-    ours.git("push", repo["url"], "main")
-    two.wait_for({one.feed: one.received(one.feed)})
-    theirs.commit(HOSTILE, {"a": "one\nthree\n", HOSTILE: HOSTILE})
-    theirs.git("push", repo["url"], "main:fix")
-    owner = open_window(one).page
-    author = open_window(two, java_script_enabled=False).page
+    owner_peer = make_web_peer()
+    contributor_peer = make_web_peer()
+    befriend(owner_peer, contributor_peer)
+    owner_peer.connect(contributor_peer.address)
+    repo = owner_peer.call("git.create", {"name": "notes"})
+    owner_work, contributor_work = (
+        Work(tmp_path / "work", lichen_environment(peer.home))
+        for peer in (owner_peer, contributor_peer)
+    )
+    owner_work.init().commit("First", {"a": "one\ntwo\n"})
+    owner_work.git("push", repo["url"], "main")
+    contributor_peer.wait_for({owner_peer.feed: owner_peer.received(owner_peer.feed)})
+    contributor_work.commit(HOSTILE, {"a": "one\nthree\n", HOSTILE: HOSTILE})
+    contributor_work.git("push", repo["url"], "main:fix")
+    owner = open_window(owner_peer).page
+    author = open_window(contributor_peer, java_script_enabled=False).page
     pulls = f"/git/{segment_of(repo['id'])}/pulls"
 
-    author.goto(f"{two.origin}{pulls}/new")
+    author.goto(f"{contributor_peer.origin}{pulls}/new")
     author.get_by_label("Title").fill(HOSTILE)
     author.get_by_role("button", name="Publish").click()
     expect(author.get_by_role("heading", name=HOSTILE)).to_be_visible()
-    one.wait_for({two.feed: two.received(two.feed)})
-    owner.goto(one.origin + pulls)
+    owner_peer.wait_for({contributor_peer.feed: contributor_peer.received(contributor_peer.feed)})
+    owner.goto(owner_peer.origin + pulls)
     audit_page(owner)
     owner.get_by_role("link", name=HOSTILE).click()
     owner.get_by_role("link", name="Changed files").click()
@@ -58,7 +61,7 @@ def test_request_review_and_merge(
     expect(owner.get_by_label("Your text")).to_be_empty()
     owner.get_by_text("Labels, assignees and title").click()
     owner.get_by_label("Labels, separated").fill("bug، " + "w" * 40)
-    owner.get_by_label("Add an assignee").select_option(two.feed)
+    owner.get_by_label("Add an assignee").select_option(contributor_peer.feed)
     owner.get_by_role("button", name="Save", exact=True).click()
     expect(owner.locator("#discussion")).to_contain_text("Assigned:")
     expect(owner.get_by_text("bug", exact=True).first).to_be_visible()
@@ -66,13 +69,13 @@ def test_request_review_and_merge(
     audit_page(owner)
     owner.get_by_role("button", name="Merge revision 1").click()
     expect(owner.locator("#discussion .chip").first).to_have_text("Merged")
-    theirs.commit("Next")
-    ours.git("push", repo["url"], "main:next")
-    commit = ours.git("rev-parse", "HEAD~")
+    contributor_work.commit("Next")
+    owner_work.git("push", repo["url"], "main:next")
+    commit = owner_work.git("rev-parse", "HEAD~")
     pages = f"?path=a /commits /commit/{commit} /branches /activity /releases /forks /people"
     root = pulls.removesuffix("/pulls")
-    for path in (f"{pulls}/new", "/", "/git", root, *(root + each for each in pages.split())):
-        response = owner.goto(one.origin + path)
+    for path in (f"{pulls}/new", "/", "/git", root, *(root + suffix for suffix in pages.split())):
+        response = owner.goto(owner_peer.origin + path)
         assert response is not None
         assert response.ok, path
         audit_page(owner)

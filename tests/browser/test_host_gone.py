@@ -51,7 +51,7 @@ def test_the_street_outlives_its_host(
         ana.call("poster.admit", old, [code], {"shareHistory": True})
     ana.call("polls.ask", {"kind": "proposal", "title": QUESTION, "circle": old, "until": "7d"})
     agree(phones["Bea"])
-    old_keys = [each["feed"] for each in ana.call("lichen.hostedMembers")]
+    old_keys = [member["feed"] for member in ana.call("lichen.hostedMembers")]
     wait_until(lambda: all(map(dan.received, old_keys)))
     deliver(ana, dan)
     second_line = dan.call("lichen.hostPoster", {"circle": old})["link"]
@@ -103,7 +103,7 @@ def test_the_street_outlives_its_host(
         assert (result["state"], result["answerCount"]) == ("checked", len(NAMES))
         assert result["verdict"]["name"] == "passed"
         assert peer.call("lichen.health")["status"] == "ok"
-        assert {each["state"] for each in peer.call("lichen.hostedMembers")} == {"active"}
+        assert {member["state"] for member in peer.call("lichen.hostedMembers")} == {"active"}
     wait_until(lambda: all(ana.messages(feed) == dan.messages(feed) for feed in old_keys))
 
 
@@ -147,7 +147,8 @@ def agree(phone: Page) -> None:
     button.wait_for(timeout=SLOW_MS)
     phone.reload()  # a tap just as the circle arrives on Home is not always taken
     with phone.expect_response(
-        lambda each: each.request.method == "POST" and "/live" not in each.url, timeout=SLOW_MS
+        lambda response: response.request.method == "POST" and "/live" not in response.url,
+        timeout=SLOW_MS,
     ):
         button.click(timeout=SLOW_MS)
     expect(button).to_have_attribute("aria-pressed", "true")
@@ -165,5 +166,5 @@ def audit(page: Page) -> None:
 
 
 def poll_in(peer: WebPeer, circle: str) -> Any:
-    (found,) = peer.source("polls.list", {"circle": circle})
-    return orjson.loads(found)
+    (poll_json,) = peer.source("polls.list", {"circle": circle})
+    return orjson.loads(poll_json)

@@ -75,7 +75,7 @@ def test_with_a_domain_in_webkit(tmp_path: Path, stack: ExitStack) -> None:
 
 def test_every_block_of_the_guide_is_followed() -> None:
     commands = re.findall(r'follow_guide\("(.*?)"', Path(__file__).read_text("utf-8"))
-    assert {block_with(each.replace("\\n", "\n")) for each in commands} == set(BLOCKS)
+    assert {block_with(command.replace("\\n", "\n")) for command in commands} == set(BLOCKS)
 
 
 class Story:
@@ -102,9 +102,9 @@ class Story:
         street = self.street
         laptop = self.laptop
         link = street.link_in(street.follow_guide("host setup --invite"))
-        made = street.follow_guide("devices site")
+        output = street.follow_guide("devices site")
         ask_for_a_date(street)
-        laptop.goto(json.loads(made.splitlines()[-1])["pairing"]["links"][0])
+        laptop.goto(json.loads(output.splitlines()[-1])["pairing"]["links"][0])
         laptop.get_by_label("A name for this device").fill("Laptop")
         tap(laptop, "Connect")
         self.ana.call("web.confirmDevice", laptop.locator("#number").inner_text())
@@ -178,8 +178,11 @@ class Story:
         assert service.read()["title"] == "Notifications work."
         phone.goto("about:blank")
         self.ana.command("group write", STREET, "Who has a ladder?")
-        told = service.read()
-        assert (told["title"], told["body"]) == ("Ana · Mill Lane", "Who has a ladder?")
+        notification = service.read()
+        assert (notification["title"], notification["body"]) == (
+            "Ana · Mill Lane",
+            "Who has a ladder?",
+        )
 
     def she_gets_a_new_phone(self) -> None:
         old = self.phone
@@ -236,7 +239,7 @@ class Story:
         self.ana.connect(witness.address)
         witness.wait_for({self.feed: self.ana.received(self.feed)})
         contents = [json.loads(text)["content"] for _key, text in witness.messages(self.feed)]
-        assert {type(each) for each in contents} == {str}, "all are encrypted"
+        assert {type(content) for content in contents} == {str}, "all are encrypted"
         return witness
 
     def she_moves_out(self) -> Path:
@@ -354,7 +357,7 @@ def ask_for_a_date(street: HostedStreet) -> None:
 
 def totals(street: HostedStreet) -> list[int]:
     (poll,) = map(json.loads, street.ana.source("polls.list"))
-    return [each["total"] for each in poll["options"]]
+    return [option["total"] for option in poll["options"]]
 
 
 def admit(street: HostedStreet, number: str) -> str:

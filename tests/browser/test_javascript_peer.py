@@ -79,9 +79,11 @@ def talk_aside(page: Page, lichen: WebPeer, js_peer: JsPeer, root: str) -> None:
     js_peer.wait_for({lichen.feed: lichen.received(lichen.feed)})
     key, text = js_peer.messages(lichen.feed)[-1]
     read = json.loads(text)["content"]
-    place = {"root": aside, "fork": root, "contentWarning": "Spiders"}
-    assert read.items() >= (place | {"branch": aside, "text": "They have eight legs."}).items()
-    js_peer.publish({"type": "post", "text": "And eight eyes.", "branch": key, **place})
+    thread_fields = {"root": aside, "fork": root, "contentWarning": "Spiders"}
+    assert (
+        read.items() >= (thread_fields | {"branch": aside, "text": "They have eight legs."}).items()
+    )
+    js_peer.publish({"type": "post", "text": "And eight eyes.", "branch": key, **thread_fields})
     page.locator("[data-watch^='social.replies']").click()
     expect(page.get_by_text("Content warning: Spiders")).to_have_count(2)
     expect(page.get_by_text("And eight eyes.")).to_be_hidden()

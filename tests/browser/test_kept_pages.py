@@ -63,8 +63,8 @@ class Lane:
         self.poster = ana.call("poster.make", self.circle)["host_link"]
         join(self.page, self.poster, ana, self.circle, "Bea")
         self.write(SECRET)
-        asked = {"kind": "choice", "title": "Gate", "options": ["Red", "Blue"]}
-        self.poll = ana.call("polls.ask", {**asked, "circle": self.circle})["id"]
+        question = {"kind": "choice", "title": "Gate", "options": ["Red", "Blue"]}
+        self.poll = ana.call("polls.ask", {**question, "circle": self.circle})["id"]
         expect(self.page.locator(".poll-card")).to_be_visible()
 
     def write(self, text: str) -> None:
@@ -97,8 +97,8 @@ class Lane:
         assert self.page.evaluate(RENEW)
         self.page.remove_listener("response", note)
         return {
-            each.url.removeprefix(self.origin): int(each.headers.get("content-length", 0))
-            for each in answers
+            response.url.removeprefix(self.origin): int(response.headers.get("content-length", 0))
+            for response in answers
         }
 
     def sees(self, *texts: str) -> None:
@@ -109,10 +109,10 @@ class Lane:
 @pytest.fixture
 def lane(browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path) -> Iterator[Lane]:
     with ExitStack() as stack:
-        made = Lane(make_web_peer(), browser, tmp_path, stack)
-        stack.callback(made.ana.kill)
-        yield made
-        assert made.errors == []
+        lane = Lane(make_web_peer(), browser, tmp_path, stack)
+        stack.callback(lane.ana.kill)
+        yield lane
+        assert lane.errors == []
 
 
 def test_a_member_reads_and_writes_while_the_host_is_off(lane: Lane) -> None:
@@ -213,7 +213,7 @@ def test_kept_pages_go_with_their_reader(lane: Lane) -> None:
 
     # The steward removes Cy.
     lane.keep()
-    (cy,) = (each for each in ana.call("lichen.hostedMembers") if each["name"] == "Cy")
+    (cy,) = (member for member in ana.call("lichen.hostedMembers") if member["name"] == "Cy")
     ana.call("circles.remove", {"circle": lane.circle, "people": [cy["feed"]]})
     wait_until(lambda: page.evaluate(RENEW) and SECRET not in lane.kept_text())
     assert "Gate" not in lane.kept_text()

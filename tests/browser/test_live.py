@@ -99,8 +99,8 @@ def test_catching_up_says_how_far_it_is(
     # Pause half-way, so that what the page shows does not depend on timing.
     with held_download(port, IMPORTED * len(ENTRY) // 2) as relay:
         reader.connect(carrier.address.replace(f":{port}~", f":{relay}~"))
-        told = window.page.locator("[data-watch='web.sync'] [data-text]")
-        expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
+        progress_text = window.page.locator("[data-watch='web.sync'] [data-text]")
+        expect(progress_text).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
         expect(window.page.locator(".bar-state")).to_have_text("1 connection, catching up")
     reader.wait_for({author.id: IMPORTED + 1})
     expect(window.page.locator("[data-watch='web.sync']")).to_be_hidden()
@@ -136,13 +136,13 @@ def test_a_signature_is_not_checked_yet_until_it_is(
         audit_page(window.page)
         message = open_window(peer)
         message.page.goto(peer.origin + str(marks.first.get_attribute("href")))
-        told = message.page.locator("dt:has-text('Signature') + dd")
-        expect(told).to_contain_text("not checked yet.")
+        signature_state = message.page.locator("dt:has-text('Signature') + dd")
+        expect(signature_state).to_contain_text("not checked yet.")
         audit_page(message.page)
     (peer.home / "let-go").touch()
     wait_until(lambda: peer.unaudited() == 0)
     if has_scripts:
-        expect(told).to_have_text("checked and valid")
+        expect(signature_state).to_have_text("checked and valid")
     else:
         window.reload()
     expect(marks).to_have_count(0)
@@ -211,25 +211,27 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
     answers: list[object] = [None, behind, None]
 
     def answer(route: Route) -> None:
-        asked = route.request.post_data_json or {}
-        watches = [each for each in asked.get("watches", ()) if each.startswith("web.folding")]
+        body = route.request.post_data_json or {}
+        watches = [watch for watch in body.get("watches", ()) if watch.startswith("web.folding")]
         updates = [
-            {"watch": watch, "answer": each, "digest": ""} for each in answers for watch in watches
+            {"watch": watch, "answer": answer, "digest": ""}
+            for answer in answers
+            for watch in watches
         ]
         route.fulfill(json=updates)
 
     for path in sized(("/",), ("/", "/search?q=bread")):
-        for shown in (1, 2, 3):
+        for answer_count in (1, 2, 3):
             window.page.unroute_all()
             window.page.route("**/live?*", lambda route: route.abort())
             window.page.route("**/-/poll", answer)
-            del answers[shown:]
+            del answers[answer_count:]
             window.go(path)
             notice = window.page.locator("[data-watch^='web.folding']")
-            if shown == 1:
+            if answer_count == 1:
                 expect(notice).to_have_attribute("data-answered", "")
                 expect(notice).to_be_hidden()
-            elif shown == 2:
+            elif answer_count == 2:
                 expect(notice.locator("[data-during]")).to_contain_text("12 of 900 messages")
                 expect(notice.locator("[data-done]")).to_be_hidden()
                 height = notice.bounding_box()["height"]

@@ -23,22 +23,24 @@ def deliver(sender: WebPeer, receiver: WebPeer) -> None:
 
 
 def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
-    one = make_web_peer()
-    other = make_web_peer()
-    befriend(one, other)
-    one.connect(other.address)
-    seller = open_window(one, java_script_enabled=False).page
-    buyer = open_window(other).page
-    account = one.call("market.accounts.propose", {"people": [other.feed], "limit": "100 EUR"})
-    seller.goto(f"{one.origin}/market/add")
+    seller_peer = make_web_peer()
+    buyer_peer = make_web_peer()
+    befriend(seller_peer, buyer_peer)
+    seller_peer.connect(buyer_peer.address)
+    seller = open_window(seller_peer, java_script_enabled=False).page
+    buyer = open_window(buyer_peer).page
+    account = seller_peer.call(
+        "market.accounts.propose", {"people": [buyer_peer.feed], "limit": "100 EUR"}
+    )
+    seller.goto(f"{seller_peer.origin}/market/add")
     seller.get_by_label("What?").fill("Green bicycle")
     seller.get_by_label("Price").fill("80 EUR")
     press(seller, "Publish")
-    deliver(one, other)
-    one.stop()
+    deliver(seller_peer, buyer_peer)
+    seller_peer.stop()
 
-    other.call("market.accounts.agree", {"id": account["id"], "limit": "100 EUR"})
-    buyer.goto(f"{other.origin}/market")
+    buyer_peer.call("market.accounts.agree", {"id": account["id"], "limit": "100 EUR"})
+    buyer.goto(f"{buyer_peer.origin}/market")
     buyer.get_by_role("link", name="Green bicycle").click()
     buyer.get_by_role("link", name="I would like this").click()
     buyer.get_by_label("Note").fill(NOTE)
@@ -47,9 +49,9 @@ def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> Non
     press(buyer, "Send the request")
     expect(buyer.get_by_text("Not agreed yet")).to_be_visible()
 
-    one.start().connect(other.address)
-    deliver(other, one)
-    seller.goto(f"{one.origin}/market/mine")
+    seller_peer.start().connect(buyer_peer.address)
+    deliver(buyer_peer, seller_peer)
+    seller.goto(f"{seller_peer.origin}/market/mine")
     seller.get_by_role("link", name="Green bicycle").click()
     expect(seller.locator("q")).to_have_text(NOTE)
     expect(seller.locator("#terms .notice")).to_contain_text("80 EUR")
@@ -60,14 +62,16 @@ def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> Non
     audit_page(buyer)
     for name in ("I have received it", "Enter it in the account", "Thank you"):
         press(buyer, name)
-    deliver(other, one)
+    deliver(buyer_peer, seller_peer)
     seller.reload()
     press(seller, "Confirm the payment")
     expect(buyer.get_by_role("link", name="Paid: 70 EUR")).to_be_visible()
 
-    (case,) = map(json.loads, one.source("market.mine", {"all": True}))
+    (case,) = map(json.loads, seller_peer.source("market.mine", {"all": True}))
     deal = case["deal"]["id"]
     offer = case["offer"]["id"]
     assert (case["deal"]["state"], case["offer"]["state"]) == ("done", "closed")
-    assert other.call("market.deal", {"id": deal})["deal"] == case["deal"]
-    assert other.call("market.thing", {"offer": offer})["holdings"][0]["owner"] == other.feed
+    assert buyer_peer.call("market.deal", {"id": deal})["deal"] == case["deal"]
+    assert (
+        buyer_peer.call("market.thing", {"offer": offer})["holdings"][0]["owner"] == buyer_peer.feed
+    )

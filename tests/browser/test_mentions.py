@@ -25,15 +25,15 @@ def test_who_is_meant_is_asked_and_chosen_by_keyboard(
     window = open_window(peer, java_script_enabled=has_scripts)
     page = window.page
     window.go("/write")
-    words = f"Is @Anna Lee here ({has_scripts}), or @Zoe?"
-    page.get_by_label("Your text").fill(words)
+    typed = f"Is @Anna Lee here ({has_scripts}), or @Zoe?"
+    page.get_by_label("Your text").fill(typed)
     page.get_by_role("textbox", name="Channel").fill("#late")
     page.get_by_role("button", name="Publish").click()
     group = page.get_by_role("group", name="Who is @Anna Lee?")
     radios = group.get_by_role("radio")
     expect(radios).to_have_count(3)
     expect(radios.first).to_be_focused()
-    expect(page.get_by_label("Your text")).to_have_value(words)
+    expect(page.get_by_label("Your text")).to_have_value(typed)
     expect(page.get_by_role("textbox", name="Channel")).to_have_value("#late")
     expect(page.get_by_text("You know nobody called @Zoe.")).to_be_visible()
     if has_scripts:
@@ -44,5 +44,5 @@ def test_who_is_meant_is_asked_and_chosen_by_keyboard(
     chosen = radios.nth(1).get_attribute("value")
     page.get_by_role("button", name="Publish").press("Enter")
     expect(page.get_by_role("article").get_by_role("link", name="@Anna Lee")).to_be_visible()
-    (said,) = [text for _key, text in peer.messages(peer.feed) if f"({has_scripts})" in text]
-    assert f"[@Anna Lee]({chosen})" in said
+    (post,) = [text for _key, text in peer.messages(peer.feed) if f"({has_scripts})" in text]
+    assert f"[@Anna Lee]({chosen})" in post

@@ -15,17 +15,17 @@ ODD = '"><b>x](y)' + "W" * 60
 def test_an_open_page_shows_an_offer_and_its_withdrawal(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one = make_web_peer()
+    author_peer = make_web_peer()
     other = make_web_peer()
-    befriend(one, other)
-    one.connect(other.address)
-    author = open_window(one, java_script_enabled=False).page
+    befriend(author_peer, other)
+    author_peer.connect(other.address)
+    author = open_window(author_peer, java_script_enabled=False).page
     reader = open_window(other).page
     Image.new("RGB", (300, 100), "green").save(tmp_path / "thing.png")
     reader.goto(f"{other.origin}/market")
     expect(reader.get_by_text("Nothing in this list")).to_be_visible()
 
-    author.goto(f"{one.origin}/market/add")
+    author.goto(f"{author_peer.origin}/market/add")
     for label in ("What?", "Area"):
         author.get_by_label(label).fill(ODD)
     author.get_by_label("Choose a picture").set_input_files(tmp_path / "thing.png")

@@ -54,7 +54,7 @@ def test_taking_data_out(
     for path in (f"/subscribe{person}", "/settings/data?done=backup"):
         scripted.go(path)
         audit_page(scripted.page)
-    for button, told in (("Revoke", "access key"), ("Revoke all addresses", "The old addresses")):
+    for button, notice in (("Revoke", "access key"), ("Revoke all addresses", "The old addresses")):
         page.get_by_role("button", name=button, exact=True).press("Enter")
-        expect(page.get_by_role("status").filter(has_text=told)).to_be_visible()
-    assert [httpx.get(each, trust_env=False).status_code for each in addresses] == [401, 401]
+        expect(page.get_by_role("status").filter(has_text=notice)).to_be_visible()
+    assert [httpx.get(address, trust_env=False).status_code for address in addresses] == [401, 401]

@@ -264,12 +264,14 @@ def test_doubtful_and_refused_messages_wait_for_a_tap(
 
 
 def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> None:
-    asked = {"kind": "choice", "options": ["Red", "Blue"], "to": [peer.feed]}
-    keys = [peer.call("polls.ask", {**asked, "title": each})["id"] for each in ("Door", "Gate")]
+    question = {"kind": "choice", "options": ["Red", "Blue"], "to": [peer.feed]}
+    keys = [
+        peer.call("polls.ask", {**question, "title": title})["id"] for title in ("Door", "Gate")
+    ]
     window = open_window(peer)
     page = window.page
     window.go(f"/private/{segment_of(peer.feed)}")
-    door, gate = (page.locator(".poll-card", has_text=each) for each in ("Door", "Gate"))
+    door, gate = (page.locator(".poll-card", has_text=title) for title in ("Door", "Gate"))
     cut(page, "**/card?*")
     for card, colour in (gate, "Red"), (gate, "Blue"), (door, "Red"), (door, "Blue"):
         card.get_by_role("button", name=colour).press("Enter")
@@ -304,8 +306,8 @@ def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
     dates = ["2099-05-17", "2099-05-18", "2099-05-19"]
-    asked = {"kind": "date", "title": "Picnic", "options": dates, "to": [peer.feed]}
-    key = peer.call("polls.ask", asked)["id"]
+    date_poll = {"kind": "date", "title": "Picnic", "options": dates, "to": [peer.feed]}
+    key = peer.call("polls.ask", date_poll)["id"]
     window = open_window(peer)
     page = window.page
     window.go(f"/private/{segment_of(peer.feed)}")
@@ -316,7 +318,7 @@ def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
     expect(page.locator("[data-peer]")).to_contain_text("Your messages are sent later.")
     card.get_by_role("link", name="Picnic").click()
     waiting = page.locator("#grid").get_by_role("listitem")
-    yes, maybe = (page.get_by_role("radio", name=each) for each in ("Yes", "If need be"))
+    yes, maybe = (page.get_by_role("radio", name=label) for label in ("Yes", "If need be"))
     expect(waiting).to_contain_text(["Not sent yet"])
     expect(yes.first).to_be_checked()
     waiting.get_by_role("button", name="Discard").click()

@@ -44,7 +44,7 @@ def test_each_member_sends_only_their_own(
     page.route("**/private/key", lambda route: route.abort())  # the page brings it
     join(page, poster, host, circle, "Cy")
     join(page, f"{poster}?new", host, circle, "Bea")
-    feeds = {each["name"]: each["feed"] for each in host.call("lichen.hostedMembers")}
+    feeds = {member["name"]: member["feed"] for member in host.call("lichen.hostedMembers")}
 
     write_in_vain(page, old + chat, "From Bea")
     page.goto(f"{old}/account")
@@ -80,8 +80,8 @@ def test_each_member_sends_only_their_own(
     page.get_by_role("button", name="Sign out").click()
     go_on(page, "Good night")
     wait_until(lambda: page.evaluate(STORED)["keyOf"] is None)
-    (kept,) = page.evaluate(STORED)["items"]
-    assert "Good night" not in kept
+    (stored_item,) = page.evaluate(STORED)["items"]
+    assert "Good night" not in stored_item
     expect(page.get_by_text("until its writer signs in")).to_be_visible()
 
     page.get_by_role("button", name="Continue as Cy").click()

@@ -33,8 +33,8 @@ Friends = tuple[WebPeer, WebPeer]
 @pytest.fixture(scope="module")
 def machines() -> Iterator[list[Machine]]:
     """Return the computer and the phone."""
-    with network(2) as made:
-        yield made
+    with network(2) as machines:
+        yield machines
 
 
 @contextmanager
@@ -126,7 +126,7 @@ def test_with_lichens_own_certificate(
     anna, cleo = friends
     links = anna.call("web.pairDevice")["pairing"]["links"]
     assert any(link.startswith(f"https://{computer.host}:8992/") for link in links)
-    (link,) = (each for each in links if ".local:" in each)
+    (link,) = (link for link in links if ".local:" in link)
     with phone_on(mobile, browser, tmp_path, computer.host) as phone:
         pair(phone, anna, link)
         anna.kill()

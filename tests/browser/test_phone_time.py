@@ -21,7 +21,9 @@ def test_the_first_page_sends_the_browsers_time(
         context.add_cookies([cookie])
         context.add_init_script("Date.now = () => 4102444800000")
         page = context.new_page()
-        with page.expect_response(lambda each: BROWSER_TIME in each.request.headers) as sent:
+        with page.expect_response(
+            lambda response: BROWSER_TIME in response.request.headers
+        ) as sent:
             page.goto(origin)
         assert sent.value.ok
         assert sent.value.request.headers[BROWSER_TIME] == "4102444800000"

@@ -205,9 +205,9 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     page.get_by_label("Your text").fill("half a thought")
     expect(page.get_by_text("Draft saved in this browser, encrypted,")).to_be_visible()
     # The window is closed, and somebody who is not signed in uses this browser.
-    kept = page.evaluate("Object.entries(localStorage).flat().join()")
-    assert "private" in kept
-    assert "half" not in kept
+    storage = page.evaluate("Object.entries(localStorage).flat().join()")
+    assert "private" in storage
+    assert "half" not in storage
     page.close()
     peer.start()
     window.page = page = window.context.new_page()

@@ -49,8 +49,8 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
 
         presser = Presser(phone, origin, [segment_of(bea), post, *others], others[:1])
         presser.explore(["/"])
-        pages = (each for app in all_apps() for each in app.pages if each.is_everyday)
-        typed = [each.path for each in pages if each.method == "GET" and "{" not in each.path]
+        pages = (page for app in all_apps() for page in app.pages if page.is_everyday)
+        typed = [page.path for page in pages if page.method == "GET" and "{" not in page.path]
         presser.explore(
             [
                 *typed,
@@ -76,7 +76,7 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
         assert not any(kind.startswith("image/") for kind in kinds_of_blobs(ana))
         assert kinds_of_blobs(ana), "a picture was uploaded"
         for path in ("/write", "script /message/", "script /questions/", "/circles/new", "/edit"):
-            assert any(path in each for each in presser.declined), path
+            assert any(path in key for key in presser.declined), path
 
         # The same checks do find what somebody agrees to.
         phone.context.clear_cookies()
@@ -96,7 +96,9 @@ def join(phone: Page, host: WebPeer, circle: str, name: str = "Bea") -> str:
     wait_until(lambda: host.call("poster.requests", circle))
     host.call("poster.admit", circle, [code], {"shareHistory": True})
     phone.locator("main a[href^='/groups/']").first.wait_for(state="attached", timeout=SLOW_MS)
-    return next(each["feed"] for each in host.call("lichen.hostedMembers") if each["name"] == name)
+    return next(
+        member["feed"] for member in host.call("lichen.hostedMembers") if member["name"] == name
+    )
 
 
 def fill_the_street(ana: WebPeer, circle: str) -> list[str]:
@@ -104,7 +106,7 @@ def fill_the_street(ana: WebPeer, circle: str) -> list[str]:
     group = ana.call("circles.get", circle)["group"]
     chat = ana.call("publish", {"type": "post", "text": "The lane is icy", "recps": [group]})
     question = {"kind": "proposal", "title": "A bench?", "until": "7d"}
-    made = [
+    created = [
         ana.call("polls.ask", question),
         ana.call("polls.ask", {**question, "circle": circle}),
         ana.call(
@@ -113,7 +115,7 @@ def fill_the_street(ana: WebPeer, circle: str) -> list[str]:
         ana.call("market.add", {"way": "lend", "title": "Ladder", "circle": circle}),
     ]
     post = ana.call("publish", {"type": "post", "text": "Hello, world"})
-    return [post["key"], *(each["id"] for each in made), chat["key"]]
+    return [post["key"], *(subject["id"] for subject in created), chat["key"]]
 
 
 def publish_a_picture(phone: Page, origin: str, picture: Path) -> None:
@@ -136,9 +138,9 @@ def readable(host: WebPeer, feed: str) -> list[object]:
         with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as db:
             contents += [orjson.loads(data)["content"] for (data,) in db.execute(sql, [feed])]
     assert contents
-    return [each for each in contents if not isinstance(each, str)]
+    return [content for content in contents if not isinstance(content, str)]
 
 
 def kinds_of_blobs(host: WebPeer) -> set[str]:
-    files = (each for each in host.home.rglob("sha256/*/*") if each.is_file())
-    return {media_type(each.read_bytes()) for each in files}
+    files = (path for path in host.home.rglob("sha256/*/*") if path.is_file())
+    return {media_type(file.read_bytes()) for file in files}

@@ -118,13 +118,13 @@ def test_a_push_reaches_the_worker(browser: Browser, served: tuple[WebPeer, str]
         form.get_by_role("button", name="Turn on notifications").click()
         expect(form.get_by_text("Notifications are on")).to_be_visible()
         audit_page(page)
-        told = mock.read()
+        notification = mock.read()
         assert mock.sender_key == page.evaluate("localStorage.getItem('mock-push')")
 
         (worker,) = context.service_workers
         tools = context.new_cdp_session(page)
         tools.send("ServiceWorker.enable")
-        message = {"origin": origin, "registrationId": "0", "data": json.dumps(told)}
+        message = {"origin": origin, "registrationId": "0", "data": json.dumps(notification)}
 
         def deliver() -> list[str]:
             tools.send("ServiceWorker.deliverPushMessage", message)
@@ -213,12 +213,12 @@ def test_the_home_screen_app_saves_through_the_share_sheet(
         page.get_by_role("link", name="Missing").click()
         says("has not arrived yet", "Cancel")
 
-        asked: list[Route] = []
-        page.route("**/backup.zip", lambda route: asked.append(route))  # noqa: PLW0108 (no builtin)
+        routes: list[Route] = []
+        page.route("**/backup.zip", lambda route: routes.append(route))  # noqa: PLW0108 (no builtin)
 
         def request() -> Route:
-            wait_until(lambda: dialog.get_by_text("Getting the file").is_visible() and asked)
-            return asked.pop()
+            wait_until(lambda: dialog.get_by_text("Getting the file").is_visible() and routes)
+            return routes.pop()
 
         page.evaluate("refusals.push('NotAllowedError', 'AbortError')")
         page.get_by_role("button", name="Backup").click()
@@ -226,8 +226,8 @@ def test_the_home_screen_app_saves_through_the_share_sheet(
         says("Check your connection", "Try again")
         route = request()
         assert route.request.post_data == "act=all"
-        named = {"content-disposition": "attachment; filename*=UTF-8''my%20backup.zip"}
-        route.fulfill(body="PK", content_type="application/zip", headers=named)
+        headers = {"content-disposition": "attachment; filename*=UTF-8''my%20backup.zip"}
+        route.fulfill(body="PK", content_type="application/zip", headers=headers)
         says("not saved yet", "Save")
         audit_page(page)
         says("was not saved", "Save")

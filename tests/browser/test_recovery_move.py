@@ -64,18 +64,18 @@ def test_after_a_fork_friends_accept_the_new_identity(
 
     (moved,) = mia.command("identity move")
     new = moved["new"]
-    place = mia.address.split("~")[0].removeprefix("net:")
-    (invite,) = mia.command("invite friend", "--address", place)
+    host_and_port = mia.address.split("~")[0].removeprefix("net:")
+    (invite,) = mia.command("invite friend", "--address", host_and_port)
     ana.call("lichen.join", invite["link"])
     bo.wait_for({new: 4})  # through Ana, his only connection
     assert ana.received(old) == 4
     assert follows(bo) == {old, ana.feed}, "nobody is switched automatically"
     for friend, other in (ana, bo), (bo, ana):
-        theirs = open_window(friend)
-        theirs.go(f"/people/{segment_of(old)}")
+        friend_window = open_window(friend)
+        friend_window.go(f"/people/{segment_of(old)}")
         if friend is bo:
-            expect(theirs.page.get_by_text("Accepted by Ana")).to_be_visible()
-        theirs.page.get_by_role("button", name="Accept").click()
-        expect(theirs.page.get_by_role("button", name="Undo")).to_be_visible()
+            expect(friend_window.page.get_by_text("Accepted by Ana")).to_be_visible()
+        friend_window.page.get_by_role("button", name="Accept").click()
+        expect(friend_window.page.get_by_role("button", name="Undo")).to_be_visible()
         assert follows(friend) == {new, other.feed}
         other.wait_for({friend.feed: friend.received(friend.feed)})

@@ -16,20 +16,20 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 def test_edit_tag_bookmark_write_and_delete(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    one = make_web_peer()
+    author = make_web_peer()
     other = make_web_peer()
-    befriend(one, other)
-    one.connect(other.address)
-    plain = open_window(one, java_script_enabled=False).page
+    befriend(author, other)
+    author.connect(other.address)
+    plain = open_window(author, java_script_enabled=False).page
     page = open_window(other).page
-    post = segment_of(one.call("social.post", {"text": "At eight"})["message"]["key"])
+    post = segment_of(author.call("social.post", {"text": "At eight"})["message"]["key"])
 
     def look_at(path: str) -> None:
-        other.wait_for({one.feed: one.received(one.feed)})
+        other.wait_for({author.feed: author.received(author.feed)})
         page.goto(other.origin + path)
         audit_page(page)
 
-    plain.goto(one.origin)
+    plain.goto(author.origin)
     plain.get_by_role("link", name="More actions").click()
     plain.get_by_text("Tags", exact=True).click()
     plain.get_by_label("Name of a tag").fill(HOSTILE[:40])
@@ -64,17 +64,17 @@ def test_edit_tag_bookmark_write_and_delete(
     look_at(f"/message/{article}/delete")
 
     late = blob_id_from_bytes(hashlib.sha256(b"It has come").digest())
-    one.publish({"type": "blog", "title": "Delayed", "blog": late})
+    author.publish({"type": "blog", "title": "Delayed", "blog": late})
     look_at("/articles")
     page.get_by_role("link", name="Delayed").click()
     expect(page.locator("#article")).to_contain_text("not here yet")
-    one.add_blob(b"It has come")
+    author.add_blob(b"It has come")
     expect(page.locator("#article")).to_contain_text("It has come")
 
     plain.get_by_role("link", name="More actions").click()
     plain.get_by_role("link", name="Delete").click()
     plain.get_by_role("button", name="Delete").click()
     plain.wait_for_url("**/thread/**")
-    other.wait_for({one.feed: one.received(one.feed)})
+    other.wait_for({author.feed: author.received(author.feed)})
     page.goto(f"{other.origin}/bookmarks")
     expect(page.get_by_role("link", name="Deleted by its author.")).to_be_visible()

@@ -104,9 +104,9 @@ class Scene:
             path = more.get_attribute("href") or path if more.count() else path
         return len(opened)
 
-    def wait_for_faults(self, words: str, count: int) -> None:
+    def wait_for_faults(self, fragment: str, count: int) -> None:
         """Wait until the browser has reported this many problems containing these words."""
-        while sum(words in fault for fault in self.window.faults) < count:
+        while sum(fragment in fault for fault in self.window.faults) < count:
             self.page.wait_for_event("console")
 
     def read(self, paths: list[str]) -> None:
@@ -153,14 +153,14 @@ def scene(
     peer = make_web_peer()
     author = Person(60)
     root, raw = sign_payloads(author)
-    named = [Person(number + 100, payload) for number, payload in enumerate(PAYLOADS)]
-    for person, payload in zip(named, reversed(PAYLOADS), strict=True):
+    people = [Person(number + 100, payload) for number, payload in enumerate(PAYLOADS)]
+    for person, payload in zip(people, reversed(PAYLOADS), strict=True):
         person.say(type="about", about=author.id, name=payload)
         person.say(type="about", about=person.id, description=payload)
-    bring(peer, tmp_path_factory.mktemp("payloads") / "all.jsonl", author, *named)
+    bring(peer, tmp_path_factory.mktemp("payloads") / "all.jsonl", author, *people)
     peer.publish_many(
         [
-            *({"type": "contact", "contact": p.id, "following": True} for p in (author, *named)),
+            *({"type": "contact", "contact": p.id, "following": True} for p in (author, *people)),
             *({"type": "post", "text": text, "channel": text} for text in PAYLOADS[:40]),
             {"type": "about", "about": peer.feed, "name": PAYLOADS[0]},
             {
@@ -206,8 +206,13 @@ def test_raw_messages(scene: Scene) -> None:
 def test_search_and_channels(scene: Scene) -> None:
     packed = [quote(" ".join(texts)[:500]) for texts in packs(TEXTS, PACKED)]
     scene.read([f"/search?q={text}" for text in packed])
-    asked = ("script OR img OR alert", "svg OR onerror OR style", "type:post", "javascript OR data")
-    scene.read([f"/search?q={quote(question)}" for question in asked])
+    questions = (
+        "script OR img OR alert",
+        "svg OR onerror OR style",
+        "type:post",
+        "javascript OR data",
+    )
+    scene.read([f"/search?q={quote(question)}" for question in questions])
     scene.read([f"/write?channel={text}" for text in packed])
     channels = [quote(text, safe="") for text in TEXTS if text.strip("./")]
     scene.read([f"/channel/{channel}" for channel in sliced(channels, OWN_PAGE_EVERY)])

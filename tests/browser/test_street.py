@@ -176,8 +176,8 @@ class Street:
     def eli_joins_by_a_friend_link(self) -> None:
         assert "pin" not in self.eli.call("manifest")["circles"], "this is not the release"
         give_name(self.eli, "Eli")
-        made = self.ana.peer.call("invite.friend", {"circle": STREET, "shareHistory": True})
-        self.eli.call("lichen.join", made["link"], True)
+        invite = self.ana.peer.call("invite.friend", {"circle": STREET, "shareHistory": True})
+        self.eli.call("lichen.join", invite["link"], True)
         self.welcome(self.eli)
 
     def ana_asks_for_a_date(self) -> None:
@@ -299,7 +299,7 @@ class Street:
     def ana_returns_and_the_questions_close(self) -> None:
         self.switch_on(self.ana)
         wait_until(
-            lambda: all(poll(self.eli, each)["verdict"] for each in (LADDER, PARTY)), 2 * CHECK_S
+            lambda: all(poll(self.eli, title)["verdict"] for title in (LADDER, PARTY)), 2 * CHECK_S
         )
         self.sync()
         for peer in self.online:
@@ -368,10 +368,10 @@ class Street:
         friends = {ana: {dee.feed, eli.feed}, dee: {ana.feed}, eli: {ana.feed}}
         for peer in *self.online, self.mal:
             contents = [orjson.loads(text)["content"] for _key, text in peer.messages(peer.feed)]
-            follows = [each for each in contents if isinstance(each, dict)]
+            follows = [content for content in contents if isinstance(content, dict)]
             if peer in (dee, eli, self.mal):  # they began in public
                 assert follows.pop(0).keys() == {"type", "about", "name"}
-            assert {each.get("contact") for each in follows} == friends.get(peer, set())
+            assert {follow.get("contact") for follow in follows} == friends.get(peer, set())
 
     # What several steps do
 
@@ -422,18 +422,18 @@ def give_name(peer: WebPeer, name: str) -> None:
 
 
 def is_member(peer: WebPeer) -> bool:
-    return [orjson.loads(each)["role"] for each in peer.source("circles.list")] == ["member"]
+    return [orjson.loads(circle)["role"] for circle in peer.source("circles.list")] == ["member"]
 
 
 def poll(peer: WebPeer, title: str) -> dict[str, Any]:
     """Return the newest poll with a title."""
     polls = map(orjson.loads, peer.source("polls.list"))
-    return next(each for each in polls if each["title"] == title)
+    return next(poll for poll in polls if poll["title"] == title)
 
 
 def result(peer: WebPeer, title: str) -> tuple[str, list[int]]:
-    found = poll(peer, title)
-    return found["state"], [each["total"] for each in found["options"]]
+    details = poll(peer, title)
+    return details["state"], [option["total"] for option in details["options"]]
 
 
 def answer(peer: WebPeer, title: str, choice: int) -> None:

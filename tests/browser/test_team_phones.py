@@ -23,7 +23,7 @@ def test_phones_split_a_bill_and_see_no_issue_in_their_chat(
         circle = host.call("circles.create", {"name": "Mill", "private": True})["id"]
         poster = host.call("poster.make", circle)["host_link"]
         contexts = (new_context(browser, viewport=NARROW, ignore_https_errors=True) for _ in "12")
-        bea, cy = (stack.enter_context(each).new_page() for each in contexts)
+        bea, cy = (stack.enter_context(context).new_page() for context in contexts)
         join(bea, poster, host, circle, "Bea")
         join(cy, poster, host, circle, "Cy")
         repo = host.call("git.create", {"name": "sundial", "circle": circle})["id"]

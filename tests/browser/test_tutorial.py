@@ -28,10 +28,10 @@ PHONE = {"width": 360, "height": 638}
 def test_the_readme_names_steps_of_the_tutorial_in_their_order(tmp_path: Path) -> None:
     readme = (DOCS.parent / "README.md").read_text("utf-8")
     section = readme.partition("\n## Phones, through a host")[2].partition("\n## ")[0]
-    named = re.findall(r"\*\*(.+?)\*\*", " ".join(section.split()))
+    labels = re.findall(r"\*\*(.+?)\*\*", " ".join(section.split()))
     remaining = iter(Steps(DOCS / TUTORIAL, tmp_path).labels)
-    assert named
-    assert [label for label in named if label not in remaining] == []
+    assert labels
+    assert [label for label in labels if label not in remaining] == []
 
 
 @pytest.mark.unix("Windows cannot host")

@@ -83,7 +83,7 @@ def test_two_people_meet_talk_and_part(
     until_there(bo, "number 11")
     reading = bo.page.get_by_role("article").nth(5)
     reading.scroll_into_view_if_needed()
-    place = reading.bounding_box()
+    box = reading.bounding_box()
     scrolled = bo.page.evaluate("scrollY")
     assert scrolled > 0
     say(ada.page, "The swifts are back.")
@@ -92,7 +92,7 @@ def test_two_people_meet_talk_and_part(
     if has_scripts:
         expect(fresh).to_have_text("1 new")
         expect(fresh).to_be_in_viewport()
-        assert (reading.bounding_box(), bo.page.evaluate("scrollY")) == (place, scrolled)
+        assert (reading.bounding_box(), bo.page.evaluate("scrollY")) == (box, scrolled)
         fresh.click()
         expect(fresh).to_be_hidden()
     until_there(bo, "The swifts are back.")

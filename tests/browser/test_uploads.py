@@ -131,7 +131,7 @@ def test_files_are_refused_unsent_or_wait_for_the_line(window: Window, tmp_path:
     page.locator("[data-files]").evaluate("(box) => (box.dataset.noHeic = 'No HEIC here.')")
     picker.set_input_files(chosen("a.jpg", b"\0\0\0\x18ftypheic" + bytes(99)))
     expect(page.get_by_text("No HEIC here.")).to_be_visible()
-    assert not [each for each in requests if each.url.endswith("/files")]
+    assert not [request for request in requests if request.url.endswith("/files")]
     for name in ("party.mp4", "a.jpg"):
         page.get_by_role("button", name="Remove").filter(has_text=name).click()
 

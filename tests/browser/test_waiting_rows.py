@@ -14,8 +14,8 @@ def test_a_row_takes_taps_and_stays_in_place(
     peer = make_web_peer()
     circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
     jobs = ["Cake for the long table in the yard", "Tea", "Soup", "Bread"]
-    asked = {"kind": "sign-up", "title": "Party", "options": jobs, "circle": circle}
-    key = peer.call("polls.ask", asked)["id"]
+    question = {"kind": "sign-up", "title": "Party", "options": jobs, "circle": circle}
+    key = peer.call("polls.ask", question)["id"]
     window = open_window(peer)
     page = window.page
     page.set_viewport_size(NARROW)
@@ -28,8 +28,8 @@ def test_a_row_takes_taps_and_stays_in_place(
 
     buttons.nth(0).click()
     expect(buttons.nth(0)).to_have_attribute("aria-pressed", "true")
-    peer.call("polls.ask", {**asked, "title": "Later"})
-    peer.call("polls.ask", {**asked, "title": "Roof", "kind": "pledge", "options": ["£5; £9"]})
+    peer.call("polls.ask", {**question, "title": "Later"})
+    peer.call("polls.ask", {**question, "title": "Roof", "kind": "pledge", "options": ["£5; £9"]})
     expect(page.locator("#questions .poll-title")).to_have_text(["Party", "Later", "Roof"])
     assert row.bounding_box() == pytest.approx(box, abs=1)
 
@@ -63,8 +63,8 @@ def test_a_row_of_one_tap_stays_until_the_next_load(
 ) -> None:
     peer = make_web_peer()
     circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
-    asked = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": circle}
-    peer.call("polls.ask", asked)
+    question = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": circle}
+    peer.call("polls.ask", question)
     window = open_window(peer)
     page = window.page
     path = f"/circles/{segment_of(circle)}"
@@ -78,7 +78,7 @@ def test_a_row_of_one_tap_stays_until_the_next_load(
     expect(page.get_by_role("heading", name="Waiting for you")).to_have_count(0)
     assert row.bounding_box() == pytest.approx(box, abs=1)
     blue.blur()  # a part with the focus is not renewed
-    peer.call("polls.ask", {**asked, "title": "Later"})
+    peer.call("polls.ask", {**question, "title": "Later"})
     expect(page.locator(".poll-title")).to_have_text(["Paint", "Later"])
     assert row.bounding_box() == pytest.approx(box, abs=1)
 

@@ -144,10 +144,10 @@ def test_two_peers_in_one_browser_do_not_turn_each_other_out(
     window.come_in(other)
     names = {cookie["name"] for cookie in window.context.cookies()}
     assert len(names) == 2
-    for each in (peer, other, peer):
-        window.page.goto(f"{each.origin}/settings/public-network")
+    for visited_peer in (peer, other, peer):
+        window.page.goto(f"{visited_peer.origin}/settings/public-network")
         window.page.get_by_text("Show the id").click()
-        expect(window.page.get_by_text(each.feed).first).to_be_visible()
+        expect(window.page.get_by_text(visited_peer.feed).first).to_be_visible()
     window.page.goto(f"{peer.origin}/settings/devices")
     window.page.get_by_role("button", name="Sign out this browser").click()
     expect(window.page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()

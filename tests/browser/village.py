@@ -36,11 +36,11 @@ class Person(SignedFeed):
 
     def say(self, at_ms: float | None = None, **content: Any) -> MsgId:
         """Sign a message and return its id. With ``recps`` it is encrypted."""
-        said: object = content
+        payload: object = content
         if "recps" in content:
             box = seal_content(orjson.dumps(content), self.id, os.urandom(SEAL_BYTES))
-            said = orjson.loads(box)
-        message = self.add(said, at_ms or now_ms() - 9 * DAY_MS)
+            payload = orjson.loads(box)
+        message = self.add(payload, at_ms or now_ms() - 9 * DAY_MS)
         self.lines.append(
             orjson.dumps(
                 {"key": message.key, "value": orjson.Fragment(message.data), "timestamp": 0}
@@ -126,15 +126,15 @@ def add_chat(village: Village) -> None:
     chores = ("Hens fed, gate shut.", "Watered the beans.", "Turned the bricks.")
     for days in range(365, 0, -1):
         (joaquin, aoi)[days % 2].post(days * DAY_MS, chores[days % 3], recps=recps)
-    asked = joaquin.post(
+    question = joaquin.post(
         50 * MINUTE_MS, "The oven is dry. Shall we fire it on Saturday?", recps=recps
     )
     bring(peer, file, aoi, joaquin)
-    post = {"type": "post", "root": asked, "recps": recps}
-    own = peer.call("publish", {**post, "text": "Yes! I'll bring the dough.", "quote": asked})[
+    post = {"type": "post", "root": question, "recps": recps}
+    own = peer.call("publish", {**post, "text": "Yes! I'll bring the dough.", "quote": question})[
         "key"
     ]
-    aoi.post(0, "薪は私が持っていきます", root=asked, branch=own, recps=recps)
+    aoi.post(0, "薪は私が持っていきます", root=question, branch=own, recps=recps)
     joaquin.say(type="vote", vote={"link": own, "value": 1, "expression": "🍞"}, recps=recps)
     bring(peer, file, aoi, joaquin)
     peer.publish({**post, "text": "Ten o'clock, at the second gate."})
@@ -159,19 +159,19 @@ def _people() -> dict[str, Person]:
 def _form_circle(village: Village) -> None:
     """Sign a circle whose steward is Maren, with a question of each kind and a request to join."""
     people = village.people
-    said = village.messages
+    messages = village.messages
     peer = village.peer
     founder, *others = members = [people[name] for name in ("joaquin", "wanjiru", "aoi", "salma")]
-    circle = said["circle"] = founder.say(type="circle", name="The oven on the common")
+    circle = messages["circle"] = founder.say(type="circle", name="The oven on the common")
     joining = {"type": "circle-member", "circle": circle, "joined": True}
     peer.publish(joining)
     for person in (*others, people["lidia"]):
         person.say(**joining)
-    admitted = [peer.feed, *(each.id for each in others)]
+    admitted = [peer.feed, *(person.id for person in others)]
     last = founder.say(type="circle", circle=circle, after=circle, add=admitted)
     founder.say(type="circle", circle=circle, after=last, steward=peer.feed)
     for kind, (title, details, answers) in _questions().items():
-        said[kind] = founder.say(
+        messages[kind] = founder.say(
             type="poll",
             circle=circle,
             title=title,
@@ -179,7 +179,7 @@ def _form_circle(village: Village) -> None:
             details={"type": kind, **details},
         )
         for person, answer in zip(members, answers, strict=False):
-            person.say(type="position", root=said[kind], details={"type": kind, **answer})
+            person.say(type="position", root=messages[kind], details={"type": kind, **answer})
     bring(peer, village.folder / "circle.jsonl", *people.values())
 
 
@@ -206,7 +206,7 @@ def _in_days(days: int) -> str:
 
 def _talk(village: Village) -> None:
     people = village.people
-    said = village.messages
+    messages = village.messages
     peer = village.peer
     joaquin = people["joaquin"]
     wanjiru = people["wanjiru"]
@@ -226,27 +226,27 @@ def _talk(village: Village) -> None:
         description="I build ovens out of what other people throw away. *Clay, straw, patience.*",
     )
     wanjiru.say(type="about", about=petter.id, name="Petter from the pier")
-    said["lichen"] = aoi.post(
+    messages["lichen"] = aoi.post(
         3 * DAY_MS,
         "水門の石垣で、地図みたいな地衣類を見つけました。百年で三センチ。急がないのがいいですね。",
         channel="lichen",
     )
-    said["garden"] = lidia.post(
+    messages["garden"] = lidia.post(
         27 * HOUR_MS,
         "Перший сніг. Накрила троянди мішками з-під кави, тепер пахне на весь сад.\n\n"
         "> Хто має зайву солому, озвіться до неділі.",
     )
-    said["care"] = petter.post(
+    messages["care"] = petter.post(
         20 * HOUR_MS,
         "They kept me two nights and let me go with a new battery. I am home, the cat is offended.",
         contentWarning="hospital, with a good end",
     )
-    said["oil"] = salma.post(
+    messages["oil"] = salma.post(
         6 * HOUR_MS,
         "وصل زيت الزيتون الجديد. من عنده زجاجات فارغة فليأتِ بها مساء الخميس، والخبز علينا.",
         channel="bread",
     )
-    said["oven"] = joaquin.post(
+    messages["oven"] = joaquin.post(
         5 * HOUR_MS,
         "# The oven is dry\n\nEleven days under the tarpaulin, and this morning it rang like a"
         " bell when I knocked. First fire on Saturday, a *small* one. Thank you"
@@ -260,7 +260,7 @@ def _talk(village: Village) -> None:
 
 def _answer(village: Village) -> None:
     people = village.people
-    said = village.messages
+    messages = village.messages
     peer = village.peer
     joaquin = people["joaquin"]
     wanjiru = people["wanjiru"]
@@ -268,7 +268,7 @@ def _answer(village: Village) -> None:
     ruth = people["ruth"]
     seller = people["seller"]
     siobhan = people["siobhan"]
-    root = said["oven"]
+    root = messages["oven"]
 
     def reply(who: Person, ago_ms: float, text: str, branch: MsgId, **more: Any) -> MsgId:
         return who.post(ago_ms, text, root=root, branch=branch, **more)
@@ -279,7 +279,7 @@ def _answer(village: Village) -> None:
         "A small one, and then a smaller one. If it cracks, it cracks where you can see it.",
         root,
     )
-    said["reply"] = reply(
+    messages["reply"] = reply(
         petter, 200 * MINUTE_MS, "I have birch, split, two winters old. Who has a cart?", small
     )
     spam = reply(seller, 190 * MINUTE_MS, "Ovens are over. Ask me about coins!!!", root)
@@ -292,9 +292,9 @@ def _answer(village: Village) -> None:
         "| when | what | who |\n|---|---|---|\n| 14:00 | first fire | Joaquín |\n"
         "| 16:30 | flat bread, to test | everybody |\n| 19:00 | the real loaves | Maren |\n\n"
         "```\nflour   6 kg      water  3.9 l\nsalt  120 g       leaven 1.2 kg\n```",
-        said["reply"],
+        messages["reply"],
     )
-    said["hebrew"] = reply(
+    messages["hebrew"] = reply(
         ruth, 40 * MINUTE_MS, "אני מביאה זעתר, ושני ילדים שאוכלים הכול. נתראה בשבת!", plan
     )
     for person in (wanjiru, petter, siobhan, ruth):
@@ -302,12 +302,12 @@ def _answer(village: Village) -> None:
     for person in (petter, ruth):
         person.like(plan, "")
     wanjiru.like(plan, "🍞")
-    said["unknown"] = siobhan.say(
+    messages["unknown"] = siobhan.say(
         now_ms() - HOUR_MS, type="campfire", title="First fire", startDateTime={"epoch": 1}
     )
-    said["walk"] = siobhan.post(8 * HOUR_MS, "A walk along the river, for whoever is awake.")
-    said["side"] = siobhan.post(
+    messages["walk"] = siobhan.post(8 * HOUR_MS, "A walk along the river, for whoever is awake.")
+    messages["side"] = siobhan.post(
         30 * MINUTE_MS, "The tarpaulin is mine, by the way.", root=lost, branch=lost, fork=root
     )
-    said["spam"] = spam
+    messages["spam"] = spam
     bring(peer, village.folder / "second.jsonl", *people.values())

@@ -17,7 +17,7 @@ from peers import CALL_S_MAX, Process, wait_until
 from windows import NARROW
 
 PORT = 4444
-"""It is free, since the machine has its own loopback."""
+"""The driver's port, which is free since the machine has its own loopback."""
 
 
 class DriverError(Exception):
@@ -66,11 +66,11 @@ class WebKit:
 
     def sees(self, text: str) -> None:
         """Wait until a loaded page has a text, and assert that it fits the window."""
-        shown = partial(self._when_loaded, "document.body.innerText")
+        read_text = partial(self._when_loaded, "document.body.innerText")
         try:
-            wait_until(lambda: text in shown(), every_s=0.2)
+            wait_until(lambda: text in read_text(), every_s=0.2)
         except TimeoutError:
-            raise AssertionError(f"{text!r} is not in {shown()!r}") from None
+            raise AssertionError(f"{text!r} is not in {read_text()!r}") from None
         assert not self._when_loaded(f"({TOO_WIDE})()")
 
     def _when_loaded(self, expression: str) -> Any:

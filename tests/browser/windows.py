@@ -94,9 +94,9 @@ class WebPeer(LichenPeer):
         if "--no-web" in self.serving:
             return
         for line in stdout:
-            told = orjson.loads(line)
-            if told.get("topic") == "web":
-                self.origin = told["origin"]
+            record = orjson.loads(line)
+            if record.get("topic") == "web":
+                self.origin = record["origin"]
                 return
         raise AssertionError(f"the web app did not start: {self.printed}")
 

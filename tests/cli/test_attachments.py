@@ -43,8 +43,8 @@ def test_several_files_are_attached_with_their_descriptions(
     assert text == "It is dry"
     assert picture.startswith("![A clay \\[oven\\]](&")
     assert link.startswith("[plan.pdf](&")
-    assert [each["name"] for each in post["mentions"]] == ["A clay [oven]", "plan.pdf"]
-    assert [each["type"] for each in post["mentions"]] == ["image/png", "application/pdf"]
+    assert [mention["name"] for mention in post["mentions"]] == ["A clay [oven]", "plan.pdf"]
+    assert [mention["type"] for mention in post["mentions"]] == ["image/png", "application/pdf"]
 
 
 def test_a_picture_needs_no_text_and_a_private_one_is_encrypted(
@@ -52,8 +52,8 @@ def test_a_picture_needs_no_text_and_a_private_one_is_encrypted(
 ) -> None:
     assert content_of(lichen(*home, "post", "--json", "--attach", str(oven)))["text"][:4] == "![]("
     own = lichen(*home, "whoami", "--json").lines[0]["id"]
-    shown = lichen(*home, "post", "--to", own, "--attach", str(oven), "--dry-run", "x").out
-    assert json.loads(shown)["text"].endswith(".boxs)")
+    output = lichen(*home, "post", "--to", own, "--attach", str(oven), "--dry-run", "x").out
+    assert json.loads(output)["text"].endswith(".boxs)")
 
 
 def test_errors_are_reported_before_anything_is_published(
@@ -61,13 +61,13 @@ def test_errors_are_reported_before_anything_is_published(
 ) -> None:
     file = tmp_path / "photo.jpg"
     file.write_bytes(b"\0\0\0\x18ftypheic" + bytes(99))
-    for words, code in (
+    for arguments, code in (
         (("--attach", str(tmp_path / "none.png"), "x"), Exit.NOT_FOUND),
         (("--attach", str(file), "x"), Exit.USAGE),
         (("--describe", "x", "x"), Exit.USAGE),
         ((), Exit.USAGE),
     ):
-        assert lichen(*home, "post", *words).code == code, words
+        assert lichen(*home, "post", *arguments).code == code, arguments
     assert lichen(*home, "status", "--json").lines[0]["ownSequence"] == 0
 
 
@@ -107,9 +107,9 @@ def test_quota_is_shown_and_changed_and_blobs_are_pinned(
     lichen: Lichen, home: tuple[str, str], oven: Path
 ) -> None:
     blob = lichen(*home, "blob", "add", str(oven)).out.strip()
-    told = lichen(*home, "blob", "room", "--quota", "2", "--json").lines[0]
-    assert told["quota"] == 2 * 10**9
-    assert told["kinds"]["own"]["count"] == 1
+    usage = lichen(*home, "blob", "room", "--quota", "2", "--json").lines[0]
+    assert usage["quota"] == 2 * 10**9
+    assert usage["kinds"]["own"]["count"] == 1
     assert "of 2 GB" in lichen(*home, "blob", "room").out
     assert lichen(*home, "blob", "room", "--quota", "0").code == Exit.USAGE
     assert lichen(*home, "blob", "pin", blob, "--json").lines == [{"id": blob, "isPinned": True}]

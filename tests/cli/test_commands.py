@@ -135,8 +135,8 @@ def test_log_shows_the_newest_last_with_names_and_no_escapes(lichen: Lichen, cli
 def test_log_goes_on_where_it_ended(lichen: Lichen, client: Any) -> None:
     def stream(options: dict[str, Any]) -> list[Any]:
         old = [{**item(FIRST, type="x"), "timestamp": 1.7e12 + number / 8} for number in range(5)]
-        found = [one for one in old if one["timestamp"] < options.get("lt", 2e12)]
-        return found[::-1][: options["limit"]]
+        earlier = [message for message in old if message["timestamp"] < options.get("lt", 2e12)]
+        return earlier[::-1][: options["limit"]]
 
     client.answers["lichen.createLogStream"] = stream
     seen: list[Any] = []
@@ -147,7 +147,7 @@ def test_log_goes_on_where_it_ended(lichen: Lichen, client: Any) -> None:
         if "--before" not in ended.err:
             break
         more = ended.err.split()[-2:]
-    assert [one["timestamp"] - 1.7e12 for one in seen] == [0, 0.125, 0.25, 0.375, 0.5]
+    assert [message["timestamp"] - 1.7e12 for message in seen] == [0, 0.125, 0.25, 0.375, 0.5]
     assert lichen("log", "--follow", "--before", "1").code == Exit.USAGE
     assert lichen("log", "--before", "x").code == Exit.USAGE
 
@@ -223,8 +223,8 @@ def test_status_in_words_and_json(lichen: Lichen, client: Any) -> None:
         "damage": "the database is damaged",
     }
     ended = lichen("status")
-    for words in (ANNA, "12,345", "192.0.2.1", "waiting until", "1 feed;"):
-        assert words in ended.out
+    for fragment in (ANNA, "12,345", "192.0.2.1", "waiting until", "1 feed;"):
+        assert fragment in ended.out
     doubted = "1 peer once sent messages with invalid signatures; everything it sends is now "
     assert (
         f"distrusted  {doubted}fully checked. What to do: lichen doctor\n            {BERT}\n"
@@ -304,8 +304,10 @@ def test_hops_are_shown_and_set(lichen: Lichen, client: Any) -> None:
     assert client.asked("lichen.setHops") == [(), (3,)]
 
 
-def findings(*shown: dict[str, Any]) -> list[dict[str, Any]]:
-    return [{"feeds": [], "phrases": {"words": None, "remedy": None}, **each} for each in shown]
+def findings(*overrides: dict[str, Any]) -> list[dict[str, Any]]:
+    return [
+        {"feeds": [], "phrases": {"words": None, "remedy": None}, **fields} for fields in overrides
+    ]
 
 
 def test_doctor_fails_if_a_check_does(lichen: Lichen, client: Any) -> None:
@@ -364,10 +366,10 @@ def test_import_ends_as_its_messages_do(
     file.touch()
     client.answers["lichen.importFile"] = [record(read=1), last]
     assert lichen("import", str(file), "--no-views").code == code
-    asked = {"path": str(file), "noViews": True}
-    assert client.asked("lichen.importFile") == [(asked,)]
-    named = [told | {"file": str(file)} for told in (record(read=1), last)]
-    assert lichen("import", str(file), "--json").lines == named
+    options = {"path": str(file), "noViews": True}
+    assert client.asked("lichen.importFile") == [(options,)]
+    expected = [progress | {"file": str(file)} for progress in (record(read=1), last)]
+    assert lichen("import", str(file), "--json").lines == expected
 
 
 def test_import_of_several_files_and_of_standard_input(
@@ -411,13 +413,13 @@ def test_import_says_what_was_refused_and_why(lichen: Lichen, client: Any, tmp_p
     client.answers["lichen.importFile"] = [record(read=5, accepted=1, refused=4, rejected=refusals)]
     ended = lichen("import", str(file))
     assert ended.out == "5 read, 1 new, 0 duplicates, 4 rejected\n"
-    for words in (
+    for fragment in (
         "line 2: not JSON",
         "@AQEBAQ…, message 4: gap",
         "%AwMDAw…: another id",
         "1 more rejected",
     ):
-        assert words in ended.err
+        assert fragment in ended.err
 
 
 def test_import_of_no_file(lichen: Lichen, client: Any, tmp_path: Path) -> None:
@@ -479,8 +481,8 @@ def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Pat
 
 def test_guard_is_lifted_only_by_the_whole_sentence(lichen: Lichen, client: Any) -> None:
     client.answers |= {"lichen.liftGuard": True}
-    for words in ((), ("yes",)):
-        ended = lichen("allow-publishing", *words)
+    for arguments in ((), ("yes",)):
+        ended = lichen("allow-publishing", *arguments)
         assert ended.code == Exit.USAGE
         assert OVERRIDE_WORDS in ended.err
     assert not client.asked("lichen.liftGuard")

@@ -62,13 +62,13 @@ def test_nobody_nearby_is_reported_with_the_next_step(
 def test_lan_sets_what_is_done(
     lichen: Lichen, client: Any, word: str, mode: str, words: str
 ) -> None:
-    told = {"mode": mode, "is_chosen": True, "is_open": True, "problems": ["Port 8008 is taken."]}
-    client.answers["lichen.lan"] = told
+    status = {"mode": mode, "is_chosen": True, "is_open": True, "problems": ["Port 8008 is taken."]}
+    client.answers["lichen.lan"] = status
     ended = lichen("lan", word)
     assert client.asked("lichen.lan") == [(mode,)]
     assert words in ended.out
     assert "Port 8008 is taken." in ended.err
-    assert lichen("lan", "--json").lines == [told]
+    assert lichen("lan", "--json").lines == [status]
     assert client.asked("lichen.lan")[-1] == ()
     assert lichen("lan", "loud").code == Exit.USAGE
     client.is_live = False
@@ -127,10 +127,10 @@ def test_start_passes_on_what_was_said_about_the_local_network(
 
 
 def test_proxy_is_shown_with_its_problem(lichen: Lichen, client: Any) -> None:
-    told = {"proxy": "socks5://127.0.0.1:9050", "problem": "proxy-unreachable"}
-    client.answers["lichen.proxy"] = told
+    status = {"proxy": "socks5://127.0.0.1:9050", "problem": "proxy-unreachable"}
+    client.answers["lichen.proxy"] = status
     ended = lichen("proxy", "tor")
     assert ended.out == "socks5://127.0.0.1:9050\n"
     assert "the proxy does not answer" in ended.err
-    assert lichen("proxy", "--json").lines == [told]
+    assert lichen("proxy", "--json").lines == [status]
     assert client.asked("lichen.proxy") == [("tor",), ()]

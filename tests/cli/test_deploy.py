@@ -45,12 +45,12 @@ def test_a_sites_proxy_is_in_the_guide_and_takes_every_upload(name: str) -> None
 
 
 def test_the_images_copy_only_what_their_build_is_given() -> None:
-    given = lines_of((DEPLOY.parent / ".dockerignore").read_text())
+    ignore_rules = lines_of((DEPLOY.parent / ".dockerignore").read_text())
     text = "".join(path.read_text() for path in DEPLOY.glob("*Dockerfile"))
     names = " ".join(re.findall(r"^COPY (\w.*) \S+$", text, re.MULTILINE)).split()
     assert "requirements/hosting.lock" in names
     for name in names:
-        assert f"!{name}" in given
+        assert f"!{name}" in ignore_rules
         assert (DEPLOY.parent / name).exists()
 
 

@@ -42,9 +42,9 @@ class Desktop:
         """Return the ``Exec`` line, read as the Desktop Entry Specification says."""
         (file,) = self.user.glob(".local/share/applications/*.desktop")
         line = file.read_text().partition("\nExec=")[2].partition("\n")[0].replace("\\\\", "\\")
-        *words, field = shlex.split(line.replace("\\$", "$").replace("\\`", "`"))
+        *arguments, field = shlex.split(line.replace("\\$", "$").replace("\\`", "`"))
         assert field == "%u"
-        return [*(word.replace("%%", "%") for word in words), *link]
+        return [*(argument.replace("%%", "%") for argument in arguments), *link]
 
     def click(self, *link: str) -> int:
         return subprocess.run(self.command(*link), capture_output=True, check=False).returncode
@@ -54,31 +54,36 @@ class Desktop:
         record = self.browser.with_suffix(".shown")
         addresses = record.read_text().split()
         record.unlink()
-        return [Path(unquote(each.removeprefix("file://"))).read_text() for each in addresses]
+        return [Path(unquote(address.removeprefix("file://"))).read_text() for address in addresses]
 
     def peers(self) -> list[psutil.Process]:
         return [
-            each
-            for each in psutil.process_iter(["cmdline"])
-            if {"lichen.cli.background", str(self.data)} <= set(each.info["cmdline"] or ())
+            process
+            for process in psutil.process_iter(["cmdline"])
+            if {"lichen.cli.background", str(self.data)} <= set(process.info["cmdline"] or ())
         ]
 
 
 @pytest.fixture
 def desktop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Desktop]:
-    made = Desktop(tmp_path)
-    made.user.mkdir()
-    made.browser.write_text(BROWSER)
-    made.browser.chmod(0o700)
+    desktop = Desktop(tmp_path)
+    desktop.user.mkdir()
+    desktop.browser.write_text(BROWSER)
+    desktop.browser.chmod(0o700)
     (tmp_path / "systemctl").write_text("#!/bin/sh\n")
     (tmp_path / "systemctl").chmod(0o700)
     for name in [name for name in os.environ if name.startswith("XDG_")]:
         monkeypatch.delenv(name)
-    variables = {"HOME": made.user, "BROWSER": made.browser, "DISPLAY": ":99", "PATH": tmp_path}
+    variables = {
+        "HOME": desktop.user,
+        "BROWSER": desktop.browser,
+        "DISPLAY": ":99",
+        "PATH": tmp_path,
+    }
     for name, value in variables.items():
         monkeypatch.setenv(name, str(value))
-    yield made
-    for peer in made.peers():
+    yield desktop
+    for peer in desktop.peers():
         peer.kill()
 
 
@@ -98,7 +103,7 @@ def test_the_entry_starts_one_peer_opens_links_and_is_removed(
     assert not lichen("desktop", "status", "--json").lines[0]["isInMenu"]
 
     clicks = [subprocess.Popen(desktop.command(), stderr=subprocess.DEVNULL) for _ in range(2)]
-    assert [each.wait() for each in clicks] == [0, 0]
+    assert [click.wait() for click in clicks] == [0, 0]
     assert [follow(page).status_code for page in desktop.shown()] == [200, 200]
     while len(desktop.peers()) > 1:  # the second gives up once it has seen the first
         time.sleep(0.05)

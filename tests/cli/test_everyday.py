@@ -63,8 +63,8 @@ def content_of(run: Any, line: str) -> Any:
     return run(f"{line} --dry-run --json").lines[0]["content"]
 
 
-def pointer_in(shown: Any) -> str:
-    line = str(shown.err.partition("To see more: lichen ")[2])
+def pointer_in(ended: Any) -> str:
+    line = str(ended.err.partition("To see more: lichen ")[2])
     return line.replace("\\", "/")  # shlex would drop the backslashes of a Windows path
 
 
@@ -88,9 +88,9 @@ def test_errors_do_not_say_feed(run: Any) -> None:
 def test_help_does_not_say_feed(name: str) -> None:
     group = build_group()
     commands: list[Any] = [group.get_command(click.Context(group), name)]
-    for each in commands:
-        assert not FEED.search(each.get_help(click.Context(each))), each.name
-        commands.extend(getattr(each, "commands", {}).values())
+    for command in commands:
+        assert not FEED.search(command.get_help(click.Context(command))), command.name
+        commands.extend(getattr(command, "commands", {}).values())
     assert not FEED.search(whole_tree().summaries[name])
 
 
@@ -126,12 +126,14 @@ def test_replies_and_likes_keep_their_readers(run: Any, before: str, readers: st
     assert (content["root"], content["quote"]) == (root, reply)
     run(f"reply {root} Aside --fork", Exit.USAGE)
     assert "Encrypted" in run(f"like {reply}").err
-    shown = run(f"show {reply}")
-    assert "Eight\n  [Like]" in shown.out
-    assert "Supper" in run(pointer_in(shown)).out
+    ended = run(f"show {reply}")
+    assert "Eight\n  [Like]" in ended.out
+    assert "Supper" in run(pointer_in(ended)).out
     run(f"like {reply} --undo")
     assert "[Like]" not in run(f"show {reply}").out
-    assert {type(each["value"]["content"]) for each in run("log --limit 4 --json").lines} == {str}
+    assert {type(message["value"]["content"]) for message in run("log --limit 4 --json").lines} == {
+        str
+    }
 
 
 def test_a_reply_to_an_account_goes_to_its_people(run: Any) -> None:
@@ -186,8 +188,8 @@ def test_show_uses_the_command_of_each_kind(run: Any) -> None:
         run(line)
     for kind in ("circle", "poll", "gathering", "market/offer"):
         messages = run(f"log --type {kind} --json").lines
-        for each in messages:
-            assert "Lane" in run(f"show {each['key']}").out
+        for message in messages:
+            assert "Lane" in run(f"show {message['key']}").out
         key = messages[0]["key"]
         group = kind.partition("/")[0]
         assert run(f"show {key} --json").out == run(f"{group} show {key} --json").out

@@ -16,8 +16,8 @@ from lichen.store.lock import DirectoryLock
 def test_a_gathering_from_announcement_to_calendar(
     lichen: Callable[..., Any], tmp_path: Path
 ) -> None:
-    def run(*words: str, stdin: bytes = b"") -> Any:
-        return lichen("--home", str(tmp_path / "home"), "gathering", *words, stdin=stdin)
+    def run(*arguments: str, stdin: bytes = b"") -> Any:
+        return lichen("--home", str(tmp_path / "home"), "gathering", *arguments, stdin=stdin)
 
     start = time.strftime("%Y-%m-%d %H:%MZ", time.gmtime(time.time() + 36_000))
     new = ("new", "Seed swap", "--start", start)
@@ -28,11 +28,11 @@ def test_a_gathering_from_announcement_to_calendar(
     key = run(*new, "--description", "-", stdin=text).out.strip()
     assert run("edit", key[:8], "--place", "Hall").code == Exit.DONE
     assert "Nothing to change" in run("attend", key).out
-    shown = run("show", key).out
-    assert "Where: Hall\n" in shown
-    assert "Bring Kürbis\n" in shown
-    assert "\x1b" not in shown
-    assert [each["id"] for each in run("list", "newest", "--json").lines] == [key]
+    output = run("show", key).out
+    assert "Where: Hall\n" in output
+    assert "Bring Kürbis\n" in output
+    assert "\x1b" not in output
+    assert [gathering["id"] for gathering in run("list", "newest", "--json").lines] == [key]
     assert "Seed swap" in run("reminders", "--dismiss").out
     assert run("reminders").out == ""
     assert "SUMMARY:Seed swap\r\nLOCATION:Hall\r\n" in run("calendar", key).out
@@ -73,8 +73,8 @@ def test_six_in_the_evening_is_four_in_utc(
 def test_a_locked_folder_answers_with_the_public_gatherings(
     lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def run(*words: str, stdin: bytes = b"") -> Any:
-        return lichen("--home", str(tmp_path / "home"), *words, stdin=stdin)
+    def run(*arguments: str, stdin: bytes = b"") -> Any:
+        return lichen("--home", str(tmp_path / "home"), *arguments, stdin=stdin)
 
     (group,) = run("group", "new", "Kin", "--json").lines
     circle = {"type": "circle", "name": "Kin", "recps": [group["id"]]}
@@ -88,5 +88,7 @@ def test_a_locked_folder_answers_with_the_public_gatherings(
     assert "Circle: Kin\n" in run("gathering", "show", key).out
     monkeypatch.setattr("lichen.api.client.HOLDER_S_MAX", 0)
     with DirectoryLock(tmp_path / "home"):
-        assert [each["title"] for each in run("gathering", "list", "--json").lines] == ["Swap"]
+        assert [gathering["title"] for gathering in run("gathering", "list", "--json").lines] == [
+            "Swap"
+        ]
         assert "is in use" in run("gathering", "show", key).err

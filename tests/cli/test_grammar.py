@@ -22,30 +22,32 @@ Lichen = Callable[..., Any]
 
 def walk(group: click.Group, above: str = "") -> Iterator[tuple[str, Any]]:
     for name in group.list_commands(click.Context(group)):
-        found = group.get_command(click.Context(group), name)
-        yield above + name, found
-        if isinstance(found, click.Group):
-            yield from walk(found, f"{above}{name} ")
+        subcommand = group.get_command(click.Context(group), name)
+        yield above + name, subcommand
+        if isinstance(subcommand, click.Group):
+            yield from walk(subcommand, f"{above}{name} ")
 
 
 TREE = dict(walk(build_group()))
 TOP = {path for path in TREE if " " not in path}
-GROUPS = {path: each for path, each in TREE.items() if isinstance(each, CommandGroup)}
+GROUPS = {path: node for path, node in TREE.items() if isinstance(node, CommandGroup)}
 
 
 def helps_of(flag: str) -> dict[str, str]:
     """Return the help of an option in each command that shows it."""
     return {
         path: option.help
-        for path, each in TREE.items()
-        for option in each.params
+        for path, node in TREE.items()
+        for option in node.params
         if flag in option.opts and not option.hidden
     }
 
 
 def takes_a_name(path: str) -> bool:
-    arguments = (each for each in TREE[path].params if isinstance(each, click.Argument))
-    return any(not isinstance(each.type, click.Choice) for each in arguments)
+    arguments = (
+        parameter for parameter in TREE[path].params if isinstance(parameter, click.Argument)
+    )
+    return any(not isinstance(argument.type, click.Choice) for argument in arguments)
 
 
 def test_no_group_lists_a_second_word_for_a_verb() -> None:
@@ -74,8 +76,8 @@ def test_synonyms_lead_to_subcommands_and_hide_none() -> None:
 def test_an_app_keeps_its_own_verbs_and_flags() -> None:
     group = command_group("seeds", "", *map(click.Command, ("new", "show", "view")))
     assert group.synonyms == {"create": "new"}
-    made = command("sow", examples=())(limit_option(5)(click.option("-n")(lambda: None)))
-    assert [each.name for each in made.params if "-n" in each.opts] == ["n"]
+    sow = command("sow", examples=())(limit_option(5)(click.option("-n")(lambda: None)))
+    assert [parameter.name for parameter in sow.params if "-n" in parameter.opts] == ["n"]
 
 
 def test_each_list_accepts_the_verb_unless_it_takes_a_name(lichen: Lichen) -> None:
@@ -115,12 +117,12 @@ def test_a_group_shows_a_few_examples() -> None:
 
 def test_three_flags_have_one_meaning_each() -> None:
     assert set(helps_of("--force").values()) == {"Replace the file if it exists."}
-    for path, words in helps_of("--yes").items():
-        assert " ask" in words or words.startswith("Confirm"), path
-    for path, words in helps_of("--anyway").items():
-        assert words.startswith(("Also if", "Even")) or " although " in words, path
-    for path, each in TREE.items():
-        for option in each.params:
+    for path, help_text in helps_of("--yes").items():
+        assert " ask" in help_text or help_text.startswith("Confirm"), path
+    for path, help_text in helps_of("--anyway").items():
+        assert help_text.startswith(("Also if", "Even")) or " although " in help_text, path
+    for path, node in TREE.items():
+        for option in node.params:
             assert len({"--yes", "--force", "--anyway"} & {*option.opts}) < 2, path
 
 
@@ -142,11 +144,11 @@ def test_names_that_the_last_release_lacked_are_left_to_apps() -> None:
 def test_a_group_alone_shows_its_list_or_its_help(lichen: Lichen) -> None:
     lichen("whoami")
     for path, group in GROUPS.items():
-        words = path.split()
+        arguments = path.split()
         assert group.default in {"", "list", "show", "status"}
-        alone = lichen(*words)
-        named = lichen(*words, group.default or "--help")
-        assert (alone.code, alone.out) == (named.code, named.out), path
+        alone = lichen(*arguments)
+        explicit = lichen(*arguments, group.default or "--help")
+        assert (alone.code, alone.out) == (explicit.code, explicit.out), path
         assert alone.code != Exit.USAGE, path
     assert lichen("git", "pr", "--json").lines[0]["topic"] == "git pr"
 

@@ -44,10 +44,12 @@ SLUGS = re.compile(r"^ +\d+  [a-z-]+", re.MULTILINE)
 
 def run_with(variables: dict[str, str], *arguments: str) -> subprocess.CompletedProcess[str]:
     needed = ("PATH", "PYTHONPATH", "PYTHONPYCACHEPREFIX", "SYSTEMROOT", "USERPROFILE")
-    kept = {name: os.environ[name] for name in needed if name in os.environ} | {"PYTHONUTF8": "1"}
+    inherited = {name: os.environ[name] for name in needed if name in os.environ} | {
+        "PYTHONUTF8": "1"
+    }
     return subprocess.run(
         [sys.executable, *arguments],
-        env={**kept, **variables},
+        env={**inherited, **variables},
         capture_output=True,
         encoding="utf-8",
         check=False,

@@ -25,8 +25,8 @@ def answer(options: dict[str, Any]) -> Any:
         return to_json(Published({"key": "%x", "value": {"sequence": 1}}))
     is_open = "people" not in options
     fits = [person(ANNA, "followed"), person(OTHER, "nearby", ANNA)]
-    named: Any = {"name": "Anna", "id": None, "isOpen": is_open, "candidates": fits}
-    return to_json(Published(content={**CONTENT}, people=[named], unknown=["Zoe"]))
+    mention: Any = {"name": "Anna", "id": None, "isOpen": is_open, "candidates": fits}
+    return to_json(Published(content={**CONTENT}, people=[mention], unknown=["Zoe"]))
 
 
 @pytest.fixture(autouse=True)

@@ -17,7 +17,10 @@ def test_a_private_name_is_given_and_taken_back(lichen: Any, client: Any) -> Non
     assert "everybody" not in lichen("name", "--private", "--dry-run", ANNA, "aunt").err
     lichen("name", "--private", "--remove", ANNA)
     assert lichen("name", "--private", ANNA).code == Exit.USAGE
-    assert [each["name"] for (each,) in client.asked("social.setPrivateName")] == ["aunt", None]
+    assert [options["name"] for (options,) in client.asked("social.setPrivateName")] == [
+        "aunt",
+        None,
+    ]
 
 
 def test_a_thing_is_found_by_its_name(lichen: Any, client: Any) -> None:

@@ -59,9 +59,9 @@ def test_the_installed_version_needs_no_restart(beside: Any) -> None:
     ],
 )
 def test_a_command_warns_once(beside: Any, unreported: None, command: str) -> None:
-    told = beside(*command.split(), "--quiet").stderr
-    assert told.count(f"Lichen 0.1.0 is running, but Lichen {__version__} is installed") == 1
-    assert "Ctrl-C" in told
+    stderr = beside(*command.split(), "--quiet").stderr
+    assert stderr.count(f"Lichen 0.1.0 is running, but Lichen {__version__} is installed") == 1
+    assert "Ctrl-C" in stderr
 
 
 def test_a_second_start_says_that_the_first_needs_a_restart(beside: Any, unreported: None) -> None:

@@ -85,14 +85,14 @@ def test_the_limit_on_open_files_is_raised_within_the_hard_one_and_never_lowered
 def test_a_result_appears_at_once_on_a_terminal_and_elsewhere_before_the_next_message(
     monkeypatch: pytest.MonkeyPatch, is_terminal: bool
 ) -> None:
-    shown = io.BytesIO()
-    shown.isatty = lambda: is_terminal
-    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BufferedWriter(shown), "utf-8"))
+    stdout = io.BytesIO()
+    stdout.isatty = lambda: is_terminal
+    monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(io.BufferedWriter(stdout), "utf-8"))
     out = Output(is_json=False)
     out.text("Code 4711")
-    assert bool(shown.getvalue()) == is_terminal
+    assert bool(stdout.getvalue()) == is_terminal
     out.info("Waiting")
-    assert shown.getvalue() == b"Code 4711\n"
+    assert stdout.getvalue() == b"Code 4711\n"
 
 
 def test_module_form_is_the_command() -> None:

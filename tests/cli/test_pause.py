@@ -46,8 +46,8 @@ def test_a_terminal_asks_for_the_sentence(lichen: Lichen, copy: str, monkeypatch
 
 def test_an_import_that_proves_a_fork_says_so(lichen: Lichen, home: str, copy: str) -> None:
     lichen("allow-publishing", "this is the only copy", "--home", copy)
-    for each in (home, copy):
-        lichen("post", f"written in {each}", "--home", each)
+    for folder in (home, copy):
+        lichen("post", f"written in {folder}", "--home", folder)
     lichen("export", f"{home}.jsonl", "--home", home)
     ended = lichen("import", f"{home}.jsonl", "--home", copy)
     assert ended.code == Exit.PARTLY_DONE

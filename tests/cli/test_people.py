@@ -13,8 +13,8 @@ Lichen = Callable[..., Any]
 ANNA, BERT, CARL = (feed_id_from_bytes(bytes([number]) * 32) for number in (1, 2, 3))
 
 
-def person(feed: FeedId, theirs: str = "none", *introduced_by: FeedId) -> ListedPerson:
-    return ListedPerson(feed, None, "follows", theirs, list(introduced_by))
+def person(feed: FeedId, their_relation: str = "none", *introduced_by: FeedId) -> ListedPerson:
+    return ListedPerson(feed, None, "follows", their_relation, list(introduced_by))
 
 
 def test_people_are_lines_and_the_next_page_is_told(lichen: Lichen, client: Any) -> None:

@@ -88,9 +88,9 @@ def test_a_first_day_without_a_network(lichen: Lichen, tmp_path: Path) -> None:
     assert len(lichen(*home, "publish", stdin=lines).out.splitlines()) == 2
     assert lichen(*home, "name", own, "me").code == Exit.DONE
     assert "already" in lichen(*home, "name", "@me", "me", "--json").lines[0]
-    shown = lichen(*home, "log").out
-    assert "me (" + own[:7] in shown
-    assert "first light" in shown
+    log = lichen(*home, "log").out
+    assert "me (" + own[:7] in log
+    assert "first light" in log
     assert [item["key"] for item in lichen(*home, "thread", key, "--json").lines] == [
         key,
         reply["message"]["key"],
@@ -144,8 +144,8 @@ def test_an_imported_identity_waits_before_it_publishes(lichen: Lichen, tmp_path
     refused = lichen(*home, "post", "too early", "--json")
     assert refused.code == Exit.REFUSED
     assert "lichen allow-publishing" in refused.fault["hint"]
-    words = "this key publishes only here and I have its newest message"
-    assert lichen(*home, "allow-publishing", words).code == Exit.DONE
+    sentence = "this key publishes only here and I have its newest message"
+    assert lichen(*home, "allow-publishing", sentence).code == Exit.DONE
     assert lichen(*home, "post", "now").code == Exit.DONE
     assert lichen(*home, "identity", "import", str(secret)).code == Exit.REFUSED
 
@@ -174,8 +174,8 @@ def test_a_log_can_come_before_the_identity_that_wrote_it(
     (status,) = lichen(*home, "status", "--json").lines
     assert (status["id"], status["ownSequence"], status["messages"]) == (anna.id, 3, 3)
     assert lichen(*home, "post", "too early").code == Exit.REFUSED
-    (kept,) = (tmp_path / "home").glob("secret.unused-*")
-    assert parse_secret_file(kept.read_bytes()).id == unused
+    (unused_file,) = (tmp_path / "home").glob("secret.unused-*")
+    assert parse_secret_file(unused_file.read_bytes()).id == unused
 
 
 def test_an_identity_that_has_published_gives_way_to_none(

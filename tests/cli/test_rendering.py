@@ -30,7 +30,7 @@ def utc() -> Iterator[None]:
 def shown(lichen: Callable[..., Any], client: Any) -> Callable[..., str]:
     client.answers["social.names"] = {BERT: "bert"}
 
-    def shown(content: Any, claimed_ms: float = NOON_2020_MS, **more: Any) -> str:
+    def render(content: Any, claimed_ms: float = NOON_2020_MS, **more: Any) -> str:
         value = {"author": ANNA, "timestamp": claimed_ms, "content": content}
         client.answers["lichen.createLogStream"] = [
             {"key": KEY, "value": value, "timestamp": NOON_2020_MS + DAY_MS, **more}
@@ -38,7 +38,7 @@ def shown(lichen: Callable[..., Any], client: Any) -> Callable[..., str]:
         text: str = lichen("log").out
         return text
 
-    return shown
+    return render
 
 
 @pytest.mark.parametrize(

@@ -49,8 +49,8 @@ def shell(text: str, directory: Path) -> tuple[list[str], str]:
         stdin=subprocess.DEVNULL,
         env={"PATH": f"{directory}:/usr/bin:/bin", "LC_ALL": "C.UTF-8", "PYTHONUTF8": "1"},
     )
-    arguments, given = eval(ended.stdout)
-    return arguments, given
+    arguments, stdin = eval(ended.stdout)
+    return arguments, stdin
 
 
 @pytest.mark.parametrize("text", TEXTS)
@@ -60,16 +60,16 @@ def test_a_text_is_given_back_whole(
     lichen: Lichen, client: Any, tmp_path: Path, text: str, is_piped: bool
 ) -> None:
     client.answers["social.post"] = FULL
-    given = "-" if is_piped else text
-    line = ["post", given, "--root", ROOT, "--channel", "a b"]
+    argument = "-" if is_piped else text
+    line = ["post", argument, "--root", ROOT, "--channel", "a b"]
     fault = lichen(*line, "--json", stdin=text.encode()).fault
     assert (fault["error"], fault["code"]) == ("limit", Exit.LIMIT)
-    words = lichen(*line, stdin=text.encode())
-    assert words.code == Exit.LIMIT
-    assert words.out == ""
-    assert words.err.startswith("Error: Nothing was written: disk full.\nMake room")
-    said, _, again = words.err.partition("run this to publish it:\n\n")
-    assert "Nothing was published." in said
+    ended = lichen(*line, stdin=text.encode())
+    assert ended.code == Exit.LIMIT
+    assert ended.out == ""
+    assert ended.err.startswith("Error: Nothing was written: disk full.\nMake room")
+    explanation, _, again = ended.err.partition("run this to publish it:\n\n")
+    assert "Nothing was published." in explanation
     assert again == fault["again"] + "\n"
     assert not any(char in again for char in "\x1b\x07\r\u202e")
     arguments, piped = shell(again, tmp_path)

@@ -7,8 +7,8 @@ from lichen.cli.exits import Exit
 
 
 def test_from_post_to_export(lichen: Any, tmp_path: Path) -> None:
-    def run(*words: str, stdin: bytes = b"", code: int = Exit.DONE) -> str:
-        done = lichen("--home", str(tmp_path / "home"), *words, stdin=stdin)
+    def run(*arguments: str, stdin: bytes = b"", code: int = Exit.DONE) -> str:
+        done = lichen("--home", str(tmp_path / "home"), *arguments, stdin=stdin)
         assert done.code == code, done
         assert "\x1b" not in done.out
         return str(done.out).strip()
@@ -18,9 +18,9 @@ def test_from_post_to_export(lichen: Any, tmp_path: Path) -> None:
     reply = run("post", "--root", key, "goneword")
     run("edit", reply, "goneword " * 800)
     run("delete", reply)
-    shown = run("thread", key)
-    assert all(word in shown for word in ("edited", "newword", "deleted by its author"))
-    assert shown.count("word") == 1
+    thread = run("thread", key)
+    assert all(word in thread for word in ("edited", "newword", "deleted by its author"))
+    assert thread.count("word") == 1
     assert "oldword" in run("history", key)
     run("export", "--sqlite", str(tmp_path / "public.db"))
     data = (tmp_path / "public.db").read_bytes()
@@ -35,4 +35,4 @@ def test_from_post_to_export(lichen: Any, tmp_path: Path) -> None:
         assert "Oven" in run(*listing)
     assert run("tag", "list", article).endswith("clay (1)")
     log = run("log")
-    assert all(words in log for words in ("edits %", "asks to delete %", "tags %", "oldword"))
+    assert all(fragment in log for fragment in ("edits %", "asks to delete %", "tags %", "oldword"))

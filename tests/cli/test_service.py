@@ -52,7 +52,7 @@ def test_a_service_from_install_to_uninstall(lichen: Any, home: Any, monkeypatch
     assert "lichen service logs --home" in fault["hint"]
     assert lichen("service", "status", *home).code == 5
     removed = [lichen("service", "uninstall", "--json", *home).lines[0] for _ in range(2)]
-    assert [each["wasInstalled"] for each in removed] == [True, False]
+    assert [report["wasInstalled"] for report in removed] == [True, False]
     monkeypatch.setenv("PATH", home[1])
     assert lichen("service", "install", *home).code == 13
     assert not Path(unit["path"]).exists()

@@ -84,12 +84,12 @@ class Pipe:
 
 @pytest.fixture
 def pipe() -> Iterator[Pipe]:
-    made = Pipe()
-    yield made
+    pipe = Pipe()
+    yield pipe
     with contextlib.suppress(OSError):
-        os.close(made.reading)
+        os.close(pipe.reading)
     with contextlib.suppress(OSError):
-        made.stream.close()
+        pipe.stream.close()
 
 
 @pytest.mark.unix("counts on the size of a pipe; Windows has a queue before it")
@@ -98,8 +98,8 @@ def test_what_does_not_fit_is_dropped_and_counted(pipe: Pipe) -> None:
     print("ж" * 10_000, file=pipe.error)
     for _ in range(5):
         print("x" * 3_000, file=pipe.error)
-    said = pipe.read()
-    assert said.startswith("first\nж")
+    output = pipe.read()
+    assert output.startswith("first\nж")
     print("later", file=pipe.error)
     assert pipe.read() == "\n6 lines were dropped because the output was not being read.\nlater\n"
     print("on", file=pipe.error, flush=True)

@@ -46,11 +46,11 @@ def test_unlikely(typed: str, lichen: Lichen) -> None:
 
 
 def test_each_meaning_is_a_command_and_none_of_its_words_is(lichen: Lichen) -> None:
-    for line, words in COMMAND_MEANINGS.items():
+    for line, synonyms in COMMAND_MEANINGS.items():
         path, dashes, flag = line.partition(" --")
         assert dashes + flag in (ended := lichen("help", *path.split())).out, line
         assert ended.code == Exit.DONE, line
-        assert not {*words.split()} & built_in_tree().commands.keys()
+        assert not {*synonyms.split()} & built_in_tree().commands.keys()
     for typed, meant in SUBCOMMAND_MEANINGS.items():
         assert lichen("help", *typed.split()).code == Exit.USAGE, typed
         assert lichen("help", *meant.split()).code == Exit.DONE, meant

@@ -19,10 +19,10 @@ GROUP = build_group()
 def leaves(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
     context = click.Context(group)
     for name in group.list_commands(context):
-        found = group.get_command(context, name)
-        assert found is not None, name
-        if isinstance(found, click.Group):
-            yield from leaves(found, (*path, name))
+        command = group.get_command(context, name)
+        assert command is not None, name
+        if isinstance(command, click.Group):
+            yield from leaves(command, (*path, name))
         else:
             yield (*path, name)
 
@@ -31,14 +31,14 @@ PATHS = sorted(leaves(GROUP))
 
 
 def find(path: tuple[str, ...]) -> LichenCommand:
-    found: click.Command = GROUP
+    command: click.Command = GROUP
     for name in path:
-        assert isinstance(found, click.Group)
-        inner = found.get_command(click.Context(found), name)
+        assert isinstance(command, click.Group)
+        inner = command.get_command(click.Context(command), name)
         assert inner is not None
-        found = inner
-    assert isinstance(found, LichenCommand), path
-    return found
+        command = inner
+    assert isinstance(command, LichenCommand), path
+    return command
 
 
 def test_all_promised_commands_are_there() -> None:
@@ -128,7 +128,7 @@ def test_all_promised_commands_are_there() -> None:
     bill = "create dispute edit import list pay remove settle show"
     tracking = "assign close comment edit label list create react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
-        *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
+        *(("lab", verb, name) for verb in ("run", "sweep") for name in experiments),
         *(("identity", "backups", name) for name in ("now", "off", "set", "show")),
         *(("market", "account", name) for name in account.split()),
         *(("market", "bill", name) for name in bill.split()),
@@ -149,29 +149,29 @@ def test_help_begins_with_examples_and_reports_exit_codes(
     assert "--quiet" in ended.out
     before, codes = ended.out.split("Exit codes:\n")
     assert "lichen " + " ".join(path) in before.split("Usage:")[0]
-    told = {
+    listed_codes = {
         int(line.split()[0])
         for line in codes.splitlines()
         if line.startswith("  ") and line.split()[0].isdigit()
     }
-    assert told == set(find(path).exits)
-    assert {Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED} <= told
+    assert listed_codes == set(find(path).exits)
+    assert {Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED} <= listed_codes
 
 
 @pytest.mark.parametrize("path", PATHS, ids=" ".join)
 def test_examples_can_be_typed(path: tuple[str, ...]) -> None:
     for example in find(path).examples:
         for part in example.replace("&&", "|").split(" | "):
-            words = shlex.split(part.split("  #")[0].split("<")[0], comments=False)
-            if words[0] != "lichen":
+            arguments = shlex.split(part.split("  #")[0].split("<")[0], comments=False)
+            if arguments[0] != "lichen":
                 continue
             command: click.Command = GROUP
-            words = words[1:]
+            arguments = arguments[1:]
             while isinstance(command, click.Group):
-                inner = command.get_command(click.Context(command), words.pop(0))
+                inner = command.get_command(click.Context(command), arguments.pop(0))
                 assert inner is not None, example
                 command = inner
-            command.make_context("lichen", words)
+            command.make_context("lichen", arguments)
 
 
 @pytest.mark.parametrize("path", PATHS, ids=" ".join)
@@ -193,8 +193,8 @@ def test_summaries_stand_in_the_help_of_all(lichen: Callable[..., Any]) -> None:
     unwrapped = "".join(text.split())
     for section, commands in whole_tree().sections.items():
         assert f"\n{section}:\n" in text
-        for name, words in commands.items():
-            assert "".join([name, *words.split()]) in unwrapped, name
+        for name, summary in commands.items():
+            assert "".join([name, *summary.split()]) in unwrapped, name
 
 
 def test_errors_of_the_peer_have_the_codes_of_the_table() -> None:

@@ -13,19 +13,19 @@ from lichen.feed.identity import generate_identity
 def test_warnings_and_side_threads(
     lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def post(*words: str) -> str:
-        return str(lichen("post", *words, "Text").out.strip())
+    def post(*arguments: str) -> str:
+        return str(lichen("post", *arguments, "Text").out.strip())
 
-    def content(*words: str) -> Any:
-        return lichen("post", "--json", "--dry-run", *words, "Text").lines[0]["content"]
+    def content(*arguments: str) -> Any:
+        return lichen("post", "--json", "--dry-run", *arguments, "Text").lines[0]["content"]
 
     monkeypatch.setenv("LICHEN_HOME", str(tmp_path / "home"))
     root = post()
     reply = post("--root", root)
     aside = post("--root", reply, "--fork")
     assert "fork" not in content("--root", reply)
-    place = {"root": reply, "fork": root, "branch": aside}
-    assert content("--root", aside) == {"type": "post", "text": "Text", **place}
+    thread_fields = {"root": reply, "fork": root, "branch": aside}
+    assert content("--root", aside) == {"type": "post", "text": "Text", **thread_fields}
     assert lichen("post", "--fork", "Text").code == Exit.USAGE
 
     assert lichen("group", "new", "shed").code == 0

@@ -47,7 +47,7 @@ def test_only_built_in_apps_and_features_lose_them(visit: Any) -> None:
                 await peer.publish([GIVEN, lambda _made: GIVEN])
                 await peer.circles.publish(GIVEN, peer.circles.get(key))
             assert site.own_messages()[-3:] == [signed, signed, signed | {"circle": key}]
-            assert [each["detail"] for each in logged] == [WARNING] * 2 * (signed is GIVEN)
+            assert [entry["detail"] for entry in logged] == [WARNING] * 2 * (signed is GIVEN)
 
     visit(scene)
 

@@ -56,7 +56,7 @@ def test_every_method_under_lichen_is_typed() -> None:
 
 def test_no_method_is_in_two_tables() -> None:
     tables = [import_module(f"lichen.api.{module}").METHODS for module in MODULES]
-    tables += [each.methods for each in (*features.load_features(), *load_apps())]
+    tables += [provider.methods for provider in (*features.load_features(), *load_apps())]
     counts = Counter(name for table in tables for name in table)
     assert [name for name, count in counts.items() if count > 1] == []
 

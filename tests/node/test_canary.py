@@ -81,8 +81,8 @@ class Texts:
     schema = "CREATE TABLE texts(received_no INTEGER PRIMARY KEY, text TEXT)"
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        kept = [(row.received_no, json.dumps(row.content)) for row in rows]
-        db.executemany("INSERT OR IGNORE INTO texts VALUES(?,?)", kept)
+        texts = [(row.received_no, json.dumps(row.content)) for row in rows]
+        db.executemany("INSERT OR IGNORE INTO texts VALUES(?,?)", texts)
 
 
 APPS = (*all_apps(), App("mail", "lichen.apps.social", private_views=(Texts(),)))
@@ -133,7 +133,7 @@ async def write_records(service: Service) -> list[str]:
         await peer.groups.publish(about, service.groups.all()[0].id),
         await peer.private.publish(about | {"type": "market/accept"}, [FRIEND.id]),
     ]
-    return [each.key for each in records if each]
+    return [record.key for record in records if record]
 
 
 async def ask_as(caller: Identity, service: Service, calls: list[tuple[str, CallKind, Any]]) -> str:
@@ -213,7 +213,7 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
     try:
         server = web.WebServer(service, listener)
         transport = httpx.ASGITransport(server.application.asgi, raise_app_exceptions=False)
-        found = {}
+        pages = {}
         async with httpx.AsyncClient(transport=transport, base_url=server.origin) as browser:
             if is_let_in:
                 await browser.get(server.access.make_link(server.origin).url)
@@ -222,12 +222,12 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
                 refs = (segment_of(service.keyring.id), segment_of(MsgId(key)))
                 for path in dict.fromkeys(re.sub(r"\{.*?\}", ref, route.path) for ref in refs):
                     if "GET" in (route.methods or ()) and path != "/live":
-                        found[path] = (await browser.get(path)).text
+                        pages[path] = (await browser.get(path)).text
                     elif not is_let_in:
                         headers = {"origin": server.origin, "sec-fetch-site": "same-origin"}
-                        found[path] = (await browser.post(path, headers=headers)).text
+                        pages[path] = (await browser.post(path, headers=headers)).text
         await server.aclose()
-        return found
+        return pages
     finally:
         listener.close()
 
@@ -241,23 +241,23 @@ def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
         try:
             await service.listen()
             key, text = await write_some(service)
-            asked = calls_of_all(service, key, text)
-            friendly = await ask_as(FRIEND, service, asked)
+            calls = calls_of_all(service, key, text)
+            friendly = await ask_as(FRIEND, service, calls)
             assert LOUD in friendly
             assert text in friendly
-            strange = await ask_as(STRANGER, service, asked)
+            strange = await ask_as(STRANGER, service, calls)
             assert CANARY not in friendly + strange
             assert ENEMY not in friendly + strange
             refused_names = re.findall(r"method:(\S+) is not in list", friendly)
-            reached = {name for name, *_ in asked if name.replace(".", ",") not in refused_names}
+            reached = {name for name, *_ in calls if name.replace(".", ",") not in refused_names}
             assert reached == FOR_PEERS
             closed = await look_at_pages(service, key, is_let_in=False)
             assert [path for path, page in closed.items() if CANARY in page + path] == []
-            shown = await look_at_pages(service, key, is_let_in=True)
-            telling = {path for path, page in shown.items() if CANARY in page}
+            pages = await look_at_pages(service, key, is_let_in=True)
+            telling = {path for path, page in pages.items() if CANARY in page}
             assert telling, "its owner can read it"
             assert {path for path in telling if not path.startswith(PRIVATE_PAGES)} == set()
-            assert any(LOUD in page for page in shown.values())
+            assert any(LOUD in page for page in pages.values())
             records = await write_records(service)
             answers = await ask_everything(service, key)
             assert LOUD in answers["createLogStream"]
@@ -266,7 +266,11 @@ def test_private_text_is_revealed_to_nobody_else(tmp_path: Path) -> None:
             assert {name for name, output in answers.items() if LETTER in output} == QUERIES
             assert [name for name in (*QUERIES, "links") if ENEMY in answers[name]] == []
             listed = answers["links"] + answers["messagesByType"] + answers["backlinks.read"]
-            assert [each for each in (key, *records) if f'"key": "{each}"' in listed] == []
+            assert [
+                private_key
+                for private_key in (key, *records)
+                if f'"key": "{private_key}"' in listed
+            ] == []
             broken: Any = {"type": "post", "text": f"{CANARY}\ud800", "recps": [FRIEND.id]}
             with pytest.raises(ApiError) as refused:
                 await service.publish([broken])
@@ -295,9 +299,13 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
         async def read(addresses: set[str], token: str = "") -> str:
             headers = {"authorization": f"Bearer {token}"}
             answers = [await site.get(address, headers) for address in addresses]
-            served = [each for each in answers if features.HOSTS_GIT or each.status_code != 501]
-            assert [each.url for each in served if each.is_server_error] == []
-            return "".join(each.text for each in answers)
+            served = [
+                response
+                for response in answers
+                if features.HOSTS_GIT or response.status_code != 501
+            ]
+            assert [response.url for response in served if response.is_server_error] == []
+            return "".join(response.text for response in answers)
 
         public, _ = await create_token(local, "public", 0, ["read"])
         private, _ = await create_token(local, "private", 0, ["read-private"])
@@ -312,7 +320,7 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
         feeds = {feed_url(local, "", path) for path in paths}
         for output in (await read(twins, public), await read(feeds)):
             assert LOUD in output
-            assert [each for each in (CANARY, ENEMY, group.id) if each in output] == []
+            assert [secret for secret in (CANARY, ENEMY, group.id) if secret in output] == []
 
     visit(scene)
 
@@ -329,7 +337,7 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
     assert run(["export", "--home", str(tmp_path / "site"), "--sqlite", str(file)]) == 0
     data = file.read_bytes()
     assert LOUD.encode() in data
-    assert [each for each in hidden if each.encode() in data] == []
+    assert [secret for secret in hidden if secret.encode() in data] == []
     with closing(apsw.Connection(str(file))) as db:
         assert db.execute("SELECT type FROM messages ORDER BY 1").get == ["contact", "post"]
 
@@ -339,8 +347,8 @@ def test_a_private_circle_is_revealed_to_nobody_else(visit: Any) -> None:
         service = site.service
         call = site.call
         circle = (await call("circles.create", {"name": CANARY, "private": True}))["id"]
-        asked = {"kind": "choice", "title": CANARY, "body": CANARY, "options": [CANARY, "No"]}
-        key = (await call("polls.ask", asked | {"circle": circle}))["id"]
+        question = {"kind": "choice", "title": CANARY, "body": CANARY, "options": [CANARY, "No"]}
+        key = (await call("polls.ask", question | {"circle": circle}))["id"]
         await call("polls.answer", {"id": key, "choices": [0], "reason": CANARY})
         await call("polls.close", {"id": key, "anyway": True})
         await call("polls.outcome", {"id": key, "body": CANARY})
@@ -352,7 +360,7 @@ def test_a_private_circle_is_revealed_to_nobody_else(visit: Any) -> None:
         answers = await ask_everything(service, key)
         telling = {name.split(".")[0] for name, output in answers.items() if CANARY in output}
         assert telling == {"circles", "polls", "gatherings"}
-        assert not any(circle in json.dumps(each) for each in site.own_messages())
+        assert not any(circle in json.dumps(content) for content in site.own_messages())
 
         token, _ = await create_token(service.store.local, "public", 0, ["read"])
         site.browser.cookies.clear()
@@ -374,14 +382,20 @@ def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tupl
     """Yield the path of every command that works on a data folder."""
     context = click.Context(group)
     for name in group.list_commands(context):
-        found = group.get_command(context, name)
-        if name in NO_DATA or found is None:
+        command = group.get_command(context, name)
+        if name in NO_DATA or command is None:
             continue
-        if isinstance(found, click.Group):
-            yield from commands_in(found, (*path, name))
+        if isinstance(command, click.Group):
+            yield from commands_in(command, (*path, name))
             continue
-        wanted = (each for each in found.params if isinstance(each, click.Argument))
-        yield (*path, name, *(each.human_readable_name for each in wanted if each.required))
+        wanted = (
+            parameter for parameter in command.params if isinstance(parameter, click.Argument)
+        )
+        yield (
+            *path,
+            name,
+            *(argument.human_readable_name for argument in wanted if argument.required),
+        )
 
 
 def test_no_command_prints_or_writes_private_text(
@@ -407,15 +421,15 @@ def test_no_command_prints_or_writes_private_text(
     values |= {"WORDS": CANARY[:4], "ADDRESS": f"net:127.0.0.1:1~shs:{own[1:45]}", "NAME": "Me"}
     output = {}
     umask = os.umask(0o077)
-    for words in commands_in(build_group()):
+    for command_line in commands_in(build_group()):
         for ref in (key, own):
-            arguments = [values.get(word, ref) if word.isupper() else word for word in words]
+            arguments = [values.get(word, ref) if word.isupper() else word for word in command_line]
             if (line := " ".join(arguments)) not in output:
                 run([*arguments])
                 output[line] = "".join(capfd.readouterr())
     os.umask(umask)
     assert any(LOUD in text for text in output.values())
-    telling = {words.split()[0] for words, text in output.items() if CANARY in text}
+    telling = {command_line.split()[0] for command_line, text in output.items() if CANARY in text}
     assert telling == {"private", "group", "show"}
     assert (tmp_path / "backup").is_dir()
     assert holding(tmp_path) == set(), "conversations hold no texts"

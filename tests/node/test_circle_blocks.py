@@ -47,9 +47,9 @@ async def call(who: Service, method: str, **options: Any) -> Any:
 async def found(steward: Service, *members: Service) -> tuple[Any, Any]:
     """Return a circle that all have joined, and its last entry."""
     circle = await say(steward, type="circle", name="Mill Lane")
-    for each in members:
-        await each.publish([encode_request(circle, steward.keyring.id, None, is_joined=True)])
-    added = [each.keyring.id for each in members]
+    for member in members:
+        await member.publish([encode_request(circle, steward.keyring.id, None, is_joined=True)])
+    added = [member.keyring.id for member in members]
     return circle, await say(steward, type="circle", circle=circle, after=circle, add=added)
 
 
@@ -89,8 +89,8 @@ def test_a_removed_founder_s_block_locks_nobody_out(
                 bundle = str(tmp_path / "bundle")
                 for _trip in range(3):
                     await call(cy, "lichen.makeClock", path=clock, force=True)
-                    made: Any = {"path": bundle, "clock": clock, "force": True}
-                    [_ async for _ in OfflineClient(ben).source("lichen.makeBundle", made)]
+                    options: Any = {"path": bundle, "clock": clock, "force": True}
+                    [_ async for _ in OfflineClient(ben).source("lichen.makeBundle", options)]
                     [
                         _
                         async for _ in OfflineClient(cy).source(
@@ -101,7 +101,7 @@ def test_a_removed_founder_s_block_locks_nobody_out(
 
     def ana_messages(ana: Service) -> Any:
         run = ana.store.log.run(ana.keyring.id, 1, held(ana, ana), 10**6)
-        return [ana.format.parse(each.data) for each in run]
+        return [ana.format.parse(message.data) for message in run]
 
     asyncio.run(scene())
 
@@ -117,8 +117,8 @@ def test_a_comeback_works_through_a_member_who_is_blocked_privately(
             async with neighbour(3) as cy:
                 await found(ana, ben, cy)
                 await say(ben, type="about", about=ben.keyring.id, image=PICTURE)
-                for each in (ana, cy):
-                    await link_up(each, ben)
+                for peer in (ana, cy):
+                    await link_up(peer, ben)
                 await until(lambda: held(cy, ben) == 2)
                 await cy.circle_feeds.settle()
                 await call(cy, "moderation.block", id=ben.keyring.id, private=True)
@@ -143,8 +143,8 @@ def test_a_removed_feed_stays_away_until_it_is_unblocked(
             blocked = cy.keyring.id
             async with neighbour(2) as ben:
                 await found(ana, ben, cy)
-                for each in (ben, cy):
-                    await link_up(each, ana)
+                for peer in (ben, cy):
+                    await link_up(peer, ana)
                 await until(lambda: held(ben, cy))
                 await call(ben, "moderation.remove", id=blocked, private=True)
                 assert blocked not in ben.shell.core.wanted()
@@ -205,7 +205,7 @@ def test_only_a_host_s_public_block_cuts_members_off_and_they_are_told(
             await call(dee, "moderation.block", id=host.keyring.id)
             await until(lambda: ben.shell.core.blocks_publicly(dee.keyring.id, host.keyring.id))
             circle = await street.ask(api.GetCircle(street.circle))
-            assert "blocks-you" not in [each.kind for each in circle.notes]
+            assert "blocks-you" not in [note.kind for note in circle.notes]
             await call(host, "moderation.block", id=blocked)
             page = await phone.reads(f"/circles/{segment_of(street.circle)}")
             assert "There is a public block between your host and" in page

@@ -48,8 +48,8 @@ async def say(who: Service, content: dict[str, Any], group: str | None = None) -
 async def found(steward: Service, *members: Service, group: str | None = None) -> tuple[Any, Any]:
     """Return a circle that all have joined, and its last entry."""
     circle = await say(steward, {"type": "circle", "name": "Mill Lane"}, group)
-    for each in members:
-        await say(each, encode_request(circle, steward.keyring.id, None, is_joined=True), group)
+    for member in members:
+        await say(member, encode_request(circle, steward.keyring.id, None, is_joined=True), group)
     return circle, await enter(steward, circle, circle, group, add=ids(*members))
 
 
@@ -58,19 +58,19 @@ async def enter(who: Service, circle: str, after: str, group: Any = None, **chan
 
 
 def ids(*peers: Service) -> list[Any]:
-    return [each.keyring.id for each in peers]
+    return [peer.keyring.id for peer in peers]
 
 
 def has(reader: Service, *authors: Service) -> bool:
     return all(
-        reader.store.log.received(each.keyring.id) == each.store.log.received(each.keyring.id)
-        for each in authors
+        reader.store.log.received(author.keyring.id) == author.store.log.received(author.keyring.id)
+        for author in authors
     )
 
 
 async def run_sync(who: Service, other: Service) -> Any:
     who.shell.deliver(events.AddressAdded(events.Address(other.addresses()[0], other.keyring.id)))
-    return [each async for each in OfflineClient(who).source("lichen.sync", {})][-1]
+    return [report async for report in OfflineClient(who).source("lichen.sync", {})][-1]
 
 
 def test_members_are_fetched_until_removed_or_left(street: Any, link_up: Any, until: Any) -> None:
@@ -81,8 +81,8 @@ def test_members_are_fetched_until_removed_or_left(street: Any, link_up: Any, un
             since_s = time.time()
             peer = ben.peer_for("")
             assert peer.replication.unheard(ids(ana, ben, cy), since_s) == ids(ana, cy)
-            for each in (ben, cy, dee):
-                await link_up(each, ana)
+            for member in (ben, cy, dee):
+                await link_up(member, ana)
             await until(lambda: has(ben, ana, cy) and has(cy, ana, ben))
             await until(lambda: peer.replication.unheard(ids(ana, cy, dee), since_s) == ids(dee))
             assert peer.replicates(cy.keyring.id)
@@ -117,8 +117,8 @@ def test_one_sync_restores_a_circle_across_stewards(street: Any, link_up: Any, u
                 last = await enter(ana, circle, last, steward=ben.keyring.id)
                 await say(cy, encode_request(circle, ana.keyring.id, None, is_joined=True))
                 await enter(ben, circle, last, add=ids(cy))
-                for each in (ben, cy, dee):
-                    await link_up(each, ana)
+                for member in (ben, cy, dee):
+                    await link_up(member, ana)
                 await until(lambda: has(ana, ben, cy, dee))
             async with street(4, folder="restored") as (dee,):
                 report = await run_sync(dee, ana)
@@ -189,7 +189,7 @@ def test_a_sync_delivers_what_an_app_publishes_once_caught_up(street: Any) -> No
             ana.apps = [*ana.apps, App("closer", "closer", on_sync=close_once)]
             report = await run_sync(ana, ben)
             assert (report["outcome"], report["sequence"]) == ("done", 3)
-            assert [(each["state"], each["sequence"]) for each in report["peers"]] == [
+            assert [(entry["state"], entry["sequence"]) for entry in report["peers"]] == [
                 ("has-all", 3)
             ]
             assert has(ben, ana)

@@ -117,10 +117,10 @@ class Stranger:
         await asyncio.sleep(0)
 
     async def until(self, is_so: Callable[[], Any]) -> Any:
-        while not (found := is_so()):
+        while not (outcome := is_so()):
             assert not self.is_cut, "turned away"
             await self.listen()
-        return found
+        return outcome
 
     def call(self, name: str) -> Any:
         """Return a call from the peer that was not handled yet."""
@@ -160,13 +160,13 @@ def test_exchange_over_ebt_with_blobs_and_a_block(
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
-            for one, other in ((anna, bert), (bert, anna)):
-                await one.publish([POST] * 300)
-                await one.publish([follow(other.keyring.id)])
+            for peer, other in ((anna, bert), (bert, anna)):
+                await peer.publish([POST] * 300)
+                await peer.publish([follow(other.keyring.id)])
             await link_up(anna, bert)
-            for one, other in ((anna, bert), (bert, anna)):
+            for peer, other in ((anna, bert), (bert, anna)):
                 own = other.keyring.id
-                await until(lambda one=one, own=own: one.store.log.audited(own) == 301)
+                await until(lambda peer=peer, own=own: peer.store.log.audited(own) == 301)
             blob = anna.store.blobs.add(picture, 5 << 20)
             anna.shell.deliver(events.BlobStored(blob, len(picture)))
             anna.shell.deliver(events.BlobPushed(blob))
@@ -209,7 +209,7 @@ def test_history_from_a_peer_without_ebt(
                 await old.say(EndCall(ebt.call, "method:ebt,replicate is not in list", "TypeError"))
             request = json.dumps([{"id": anna.keyring.id, "live": True}]).encode()
             await old.say(OpenCall(2, ("createHistoryStream",), request, CallKind.SOURCE))
-            asked = await old.until(
+            received_call = await old.until(
                 lambda: next(
                     (
                         event
@@ -221,7 +221,7 @@ def test_history_from_a_peer_without_ebt(
             )
             for start in range(0, 250, 50):
                 items = texts[start : start + 50]
-                await old.say(SendItems(asked.call, BodyType.JSON, items))
+                await old.say(SendItems(received_call.call, BodyType.JSON, items))
             await until(lambda: anna.store.log.received(writer.id) == 250)
             await anna.publish([POST])
             await old.until(lambda: b'"sequence":22,' in repr(old.heard).encode())
@@ -299,7 +299,7 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
 
     async def run() -> None:
         async with open_peer("anna") as anna:
-            await anna.publish([follow(each.id) for each in (alice, faulty, friend)])
+            await anna.publish([follow(writer.id) for writer in (alice, faulty, friend)])
             await until(lambda: anna.shell.core.snapshot().feeds_wanted == 4)
             for sender, texts in ((faulty, lowered), (friend, honest)):
                 peer = await Stranger(anna, sender.identity).connect()

@@ -24,7 +24,7 @@ POST: Any = {"type": "post", "text": "The ferry is late."}
 
 async def say(who: Service, *readers: Service, **content: Any) -> Stored:
     """Publish a post, in private if it has readers."""
-    recps = {"recps": [each.keyring.id for each in (who, *readers)]} if readers else {}
+    recps = {"recps": [peer.keyring.id for peer in (who, *readers)]} if readers else {}
     return (await who.context.publish([POST | content | recps]))[0]
 
 
@@ -41,19 +41,21 @@ async def carry(author: Service, *others: Service) -> None:
     log = author.store.log
     for other in others:
         run = log.run(feed, other.store.log.received(feed) + 1, log.received(feed), 2**30)
-        await other.context.ingest([RawMessage(feed, each.sequence, each.data) for each in run])
-    for each in (author, *others):
-        await folded(each)
+        await other.context.ingest(
+            [RawMessage(feed, message.sequence, message.data) for message in run]
+        )
+    for peer in (author, *others):
+        await folded(peer)
 
 
 async def folded(peer: Service) -> None:
-    names = [each.name for each in peer.store.views.progress()]
+    names = [view.name for view in peer.store.views.progress()]
     await asyncio.wrap_future(peer.store.wait_folded(*names))
 
 
 def state(peer: Service, message: Stored) -> str | None:
-    found = peer.peer_for("").delivery(message.key)
-    return found and found.state
+    delivery = peer.peer_for("").delivery(message.key)
+    return delivery and delivery.state
 
 
 def obstacle(peer: Service, reader: Service) -> str | None:
@@ -70,7 +72,7 @@ def test_a_message_waits_passes_a_bystander_and_is_delivered(
                 await follow(cleo, anna)
                 note, public = await say(anna, anna), await say(anna)
                 sent = await say(anna, cleo)
-                assert [state(anna, each) for each in (note, public, sent)] == [
+                assert [state(anna, message) for message in (note, public, sent)] == [
                     None,
                     None,
                     "waiting",
@@ -79,8 +81,11 @@ def test_a_message_waits_passes_a_bystander_and_is_delivered(
                 await until(lambda: state(anna, sent) == "on-its-way")
                 both = await say(anna, bert, cleo)
                 await until(lambda: state(anna, both) == "on-its-way")
-                found = anna.peer_for("").delivery(both.key)
-                assert (found.reached, found.pending) == ((bert.keyring.id,), (cleo.keyring.id,))
+                delivery = anna.peer_for("").delivery(both.key)
+                assert (delivery.reached, delivery.pending) == (
+                    (bert.keyring.id,),
+                    (cleo.keyring.id,),
+                )
                 await link_up(anna, cleo)
                 await until(lambda: state(anna, sent) == state(anna, both) == "delivered")
                 assert state(cleo, sent) is None
@@ -111,12 +116,12 @@ def test_only_a_reference_that_needs_the_message_proves_it(
             readers = [anna] if is_private else []
             for name, (refer, proves) in REFERENCES.items():
                 sent = await say(anna, cleo)
-                named = await say(anna, *([cleo] if is_private else []))
+                referenced = await say(anna, *([cleo] if is_private else []))
                 later = await say(anna, cleo)
-                await say(bert, *readers, branch=named.key)
+                await say(bert, *readers, branch=referenced.key)
                 await carry(bert, anna)
                 assert state(anna, sent) == "waiting", name
-                await say(cleo, *readers, **refer(named.key))
+                await say(cleo, *readers, **refer(referenced.key))
                 await carry(cleo, anna)
                 assert (state(anna, sent) == "delivered") is proves, name
                 assert state(anna, later) == "waiting", name
@@ -155,9 +160,9 @@ def test_a_group_counts_its_members_and_is_a_route_to_those_who_wrote(
             assert (state(cleo, sent), obstacle(anna, bert)) == ("waiting", "no-route")
             await bert.groups.publish(POST, group)
             await carry(bert, anna, cleo)
-            found = cleo.peer_for("").delivery(sent.key)
-            assert found.state == "on-its-way"
-            assert (found.reached, found.pending) == ((bert.keyring.id,), (anna.keyring.id,))
+            delivery = cleo.peer_for("").delivery(sent.key)
+            assert delivery.state == "on-its-way"
+            assert (delivery.reached, delivery.pending) == ((bert.keyring.id,), (anna.keyring.id,))
             await carry(cleo, anna)
             await anna.context.publish([POST] * BATCH)  # her references are no longer recent
             await until(lambda: obstacle(anna, bert) is None)
@@ -217,7 +222,7 @@ def test_a_receipt_does_not_count_for_what_is_written_after_a_loss(
     async def scene() -> None:
         async with open_peer("cleo") as cleo:
             async with open_peer("anna") as anna:
-                kept = await say(anna, cleo)
+                backed_up = await say(anna, cleo)
             shutil.copy(tmp_path / "anna" / "log.db", tmp_path / "log.db")
             async with open_peer("anna") as anna:
                 anna.shell.copies.save(cleo.keyring.id, (await say(anna, cleo)).sequence)
@@ -226,7 +231,7 @@ def test_a_receipt_does_not_count_for_what_is_written_after_a_loss(
                 await OfflineClient(anna).call("lichen.liftGuard")
                 new = await say(anna, cleo, text="Another text in the same place.")
             async with open_peer("anna") as anna:
-                assert (state(anna, kept), state(anna, new)) == ("delivered", "waiting")
+                assert (state(anna, backed_up), state(anna, new)) == ("delivered", "waiting")
 
     asyncio.run(scene())
 
@@ -252,8 +257,8 @@ def test_the_newest_messages_cost_the_same_in_a_long_conversation(
     run = Log.run
 
     def counted(*args: Any) -> list[Stored]:
-        read.extend(found := run(*args))
-        return found
+        read.extend(messages := run(*args))
+        return messages
 
     async def cost(anna: Service, cleo: Service, length: int) -> list[int]:
         recps = [anna.keyring.id, cleo.keyring.id]
@@ -263,7 +268,7 @@ def test_the_newest_messages_cost_the_same_in_a_long_conversation(
         costs = []
         for _round in range(2):
             read.clear()
-            assert {state(anna, each) for each in page} == {"waiting"}
+            assert {state(anna, message) for message in page} == {"waiting"}
             costs.append(len(read))
         return costs
 
@@ -307,8 +312,8 @@ def test_the_traffic_is_the_same_whoever_the_recipient_is(
             return open_peer(f"{recipient}-{number}", identity=identities[number])
 
         async with opened(0) as anna, opened(1) as bert, opened(2) as cleo, opened(3) as dora:
-            for each in (anna, bert, cleo, dora):
-                await OfflineClient(each).call("lichen.liftGuard")
+            for service in (anna, bert, cleo, dora):
+                await OfflineClient(service).call("lichen.liftGuard")
             await follow(anna, bert, cleo, dora)
             for other in (bert, cleo):
                 await follow(other, anna)
@@ -326,5 +331,5 @@ def test_the_traffic_is_the_same_whoever_the_recipient_is(
     monkeypatch.setattr(Shell, "_perform", performing)
     monkeypatch.setattr(Shell, "deliver", delivering)
     first, *others = (asyncio.run(traffic(recipient)) for recipient in (2, 3, 4))
-    assert len([each for each in first if "SendMessages" in str(each)]) == 2
+    assert len([step for step in first if "SendMessages" in str(step)]) == 2
     assert others == [first, first]

@@ -32,18 +32,18 @@ def test_both_receive_what_either_writes(
 ) -> None:
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
-            for one, other in ((anna, bert), (bert, anna)):
-                await one.publish([POST] * 300)
-                await one.publish([follow(other)])
+            for peer, other in ((anna, bert), (bert, anna)):
+                await peer.publish([POST] * 300)
+                await peer.publish([follow(other)])
                 # Otherwise each would decline the other at first, and save no clock of it.
-                await until(lambda one=one: one.shell.core.snapshot().feeds_wanted == 2)
+                await until(lambda peer=peer: peer.shell.core.snapshot().feeds_wanted == 2)
             await link_up(anna, bert)
-            for one, other in ((anna, bert), (bert, anna)):
+            for peer, other in ((anna, bert), (bert, anna)):
                 own = other.keyring.id
-                await until(lambda one=one, own=own: one.store.log.received(own) == 301)
+                await until(lambda peer=peer, own=own: peer.store.log.received(own) == 301)
                 (live,) = await other.publish([POST])
-                await until(lambda one=one, live=live: one.store.log.get(live.key))
-                assert one.store.log.get(live.key).data == live.data
+                await until(lambda peer=peer, live=live: peer.store.log.get(live.key))
+                assert peer.store.log.get(live.key).data == live.data
         async with open_peer("anna") as anna, open_peer("bert") as bert:
             assert anna.store.local.load_clock(bert.keyring.id)[bert.keyring.id] == 302
             assert [e.peer for e in anna.store.local.addresses()] == [bert.keyring.id]
@@ -74,7 +74,7 @@ def test_own_message_is_on_disk_before_it_is_sent(
             await until(lambda: bert.store.log.received(anna.keyring.id) == 1)
 
             def append_and_tell(writer: LogWriter, messages: Any, *args: Any, **more: Any) -> Any:
-                is_own = any(each.author == anna.keyring.id for each in messages)
+                is_own = any(message.author == anna.keyring.id for message in messages)
                 if is_own and writer is anna.store._log_writer:
                     assert not is_on_disk(anna)
                     append(writer, messages, *args, **more)
@@ -97,7 +97,7 @@ def test_own_message_is_on_disk_before_it_is_sent(
 
     asyncio.run(run())
     assert steps[0] == "written, durable=True"
-    steps = [each for each in steps if each != "heard disconnected"]
+    steps = [step for step in steps if step != "heard disconnected"]
     assert sorted(steps[1:]) == ["answered", "heard message", "read for a peer"]
 
 
@@ -166,7 +166,9 @@ def test_imported_identity_publishes_once_two_peers_were_asked(
         async with open_peer("old", identity=identity) as old:
             await OfflineClient(old).call("lichen.liftGuard")
             messages = await old.publish([POST] * 5)
-        written = [RawMessage(each.author, each.sequence, each.data) for each in messages]
+        written = [
+            RawMessage(message.author, message.sequence, message.data) for message in messages
+        ]
         async with (
             open_peer("new", identity=identity) as new,
             open_peer("anna") as anna,

@@ -91,7 +91,7 @@ def test_a_disk_without_permissions_and_links_holds_an_identity(fat: Home) -> No
     write_secret(fat, IDENTITY)
     os.chmod(fat.secret, 0o755)  # noqa: PTH101 (as such a disk shows every file)
     assert load_identity(fat) == IDENTITY
-    assert [each.name for each in fat.directory.iterdir()] == ["secret"]
+    assert [path.name for path in fat.directory.iterdir()] == ["secret"]
     with pytest.raises(ApiError, match="An identity already exists"):
         write_secret(fat, generate_identity(b"\10" * 32))
     assert load_identity(fat) == IDENTITY
@@ -146,7 +146,7 @@ def test_new_secret_is_written_whole_and_closed(tmp_path: Path) -> None:
     write_secret(home, IDENTITY)
     assert has_mode(home.secret, 0o400)
     assert load_identity(home) == IDENTITY
-    assert [each.name for each in home.directory.iterdir()] == ["secret"]
+    assert [path.name for path in home.directory.iterdir()] == ["secret"]
 
 
 def test_what_a_killed_writer_of_the_secret_left_is_removed(tmp_path: Path) -> None:
@@ -155,7 +155,7 @@ def test_what_a_killed_writer_of_the_secret_left_is_removed(tmp_path: Path) -> N
     for name in names:
         (tmp_path / name).touch()
     remove_temporary(home)
-    assert sorted(each.name for each in tmp_path.iterdir()) == sorted(names[:3])
+    assert sorted(path.name for path in tmp_path.iterdir()) == sorted(names[:3])
 
 
 def test_secret_is_never_written_over(tmp_path: Path) -> None:
@@ -181,7 +181,7 @@ def test_secret_that_appears_meanwhile_is_kept(
     with pytest.raises(ApiError, match="An identity already exists"):
         write_secret(home, IDENTITY)
     assert load_identity(home) == other
-    assert [each.name for each in home.directory.iterdir()] == ["secret"]
+    assert [path.name for path in home.directory.iterdir()] == ["secret"]
 
 
 @pytest.mark.unix("replaces the fsync of folders")

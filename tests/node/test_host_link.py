@@ -59,14 +59,16 @@ def play(open_peer: Any) -> Callable[..., None]:
 
 def has(reader: Service, *authors: Service) -> bool:
     return all(
-        reader.store.log.received(each.keyring.id) == each.store.log.received(each.keyring.id)
-        for each in authors
+        reader.store.log.received(author.keyring.id) == author.store.log.received(author.keyring.id)
+        for author in authors
     )
 
 
 def noted(by: Service, to: Service) -> set[str]:
     """Return the feeds of which a peer has heard from another that it replicates them."""
-    (session,) = (each for each in to.shell.core.ebt_sessions() if each.peer == by.keyring.id)
+    (session,) = (
+        session for session in to.shell.core.ebt_sessions() if session.peer == by.keyring.id
+    )
     return {feed for feed, note in (session.claims | session.declined).items() if note >= 0}
 
 
@@ -128,9 +130,9 @@ def test_only_a_members_contacts_get_their_feed(play: Any, link_up: Any, until: 
     async def scene(street: Street) -> None:
         host, bea = street.host, await street.member("bea")
         friend, stranger = await street.outsider("friend"), await street.outsider("stranger")
-        for each in stranger, friend:
-            await relate(each, bea)
-            await link_up(each, host)
+        for outsider in stranger, friend:
+            await relate(outsider, bea)
+            await link_up(outsider, host)
         await relate(bea, friend)
         letter = await write(bea, friend)
         await until(lambda: has(bea, friend) and state_of(bea, letter) == "delivered")
@@ -156,8 +158,8 @@ def test_only_a_members_contacts_get_their_feed(play: Any, link_up: Any, until: 
         assert not bea.peer_for("").replication.unheard(feeds, time.time())
         friend.shell.deliver(events.PeerDismissed(host.keyring.id))
         await until(lambda: not host.shell.core.is_reached(friend.keyring.id))
-        for each in host, bea:  # they do not vouch for each other
-            assert each.peer_for("").replication.unheard(feeds, time.time() + 0.001) == feeds
+        for peer in host, bea:  # they do not vouch for each other
+            assert peer.peer_for("").replication.unheard(feeds, time.time() + 0.001) == feeds
 
     play(scene)
 
@@ -182,9 +184,9 @@ def test_nothing_cuts_a_member_off(
         host.shell.deliver(events.FeedsSought("limit", {}, 0, stopped=(bea.keyring.id,)))
         for breaks in range(2):
             await until(lambda: has(cy, bea))
-            for each in host, bea, cy:
-                each.set_hops(1)  # applies the blocks now
-                await each.publish([POST])
+            for peer in host, bea, cy:
+                peer.set_hops(1)  # applies the blocks now
+                await peer.publish([POST])
             await until(lambda: has(bea, cy) and has(cy, bea, host))
             assert sum(host.shell.close_reasons.values()) == breaks
             bea.shell.link_of(bea.shell.core.ebt_sessions()[0].connection).abort("broken")

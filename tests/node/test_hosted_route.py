@@ -24,40 +24,40 @@ OWN = "93.184.216.35"
 @pytest.fixture
 def answers(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The addresses of every host."""
-    found = [PUBLIC]
+    addresses = [PUBLIC]
 
     async def look_up(_host: str, port: int) -> list[route.SocketAddress]:
-        return [route.SocketAddress(socket.AF_UNSPEC, (each, port)) for each in found]
+        return [route.SocketAddress(socket.AF_UNSPEC, (address, port)) for address in addresses]
 
     monkeypatch.setattr(route, "_look_up", look_up)
     monkeypatch.setattr(hosted, "interface_addresses", lambda: {OWN})
-    return found
+    return addresses
 
 
 @pytest.mark.parametrize("private", ["::1", "::", "10.1.2.3", "fe80::7", "::ffff:127.0.0.1", OWN])
 async def test_a_private_address_is_refused_under_any_name(
     private: str, answers: list[str]
 ) -> None:
-    way = HostedRoute(allows_loopback=False)
-    way.change(None)
-    assert await way.find("pub.example", 8008)
+    hosted_route = HostedRoute(allows_loopback=False)
+    hosted_route.change(None)
+    assert await hosted_route.find("pub.example", 8008)
     answers.append(private)
     for host in private, "pub.example":
         with pytest.raises(ValueError, match="not-public"):
-            await way.find(host, 8008)
+            await hosted_route.find(host, 8008)
 
 
 @pytest.mark.usefixtures("answers")
 async def test_nothing_goes_past_the_hosts_proxy() -> None:
-    way = HostedRoute(allows_loopback=False)
+    hosted_route = HostedRoute(allows_loopback=False)
     proxy = parse_proxy("socks5://proxy.invalid:1080")
     with pytest.raises(OSError, match="no-way"):
-        await way.find(PUBLIC, 8008)
-    way.change(proxy)
-    assert [each.proxy for each in await way.find(PUBLIC, 8008)] == [proxy]
+        await hosted_route.find(PUBLIC, 8008)
+    hosted_route.change(proxy)
+    assert [endpoint.proxy for endpoint in await hosted_route.find(PUBLIC, 8008)] == [proxy]
     for host in "10.1.2.3", "pub.example", "127.1":
         with pytest.raises(ValueError, match=r"not-public|name-unchecked"):
-            await way.find(host, 8008)
+            await hosted_route.find(host, 8008)
 
 
 async def test_no_path_leads_to_a_local_server(
@@ -68,20 +68,20 @@ async def test_no_path_leads_to_a_local_server(
     key = author(2).id[1:45]
     callers: list[object] = []
     async with await asyncio.start_server(lambda *ends: callers.append(ends), "127.0.0.1") as mock:
-        place = f"127.0.0.1:{mock.sockets[0].getsockname()[1]}"
+        host_and_port = f"127.0.0.1:{mock.sockets[0].getsockname()[1]}"
         async with open_peer(listens=False) as before:
-            await set_proxy(before.context, f"socks5://{place}")
+            await set_proxy(before.context, f"socks5://{host_and_port}")
         async with open_peer(hosted=terms, allows_loopback=False, has_lan=False) as member:
             assert member.route.proxy is None
             with pytest.raises(ApiError, match="Only your host"):
-                await set_proxy(member.context, f"socks5://{place}")
+                await set_proxy(member.context, f"socks5://{host_and_port}")
             for method, address in (
-                ("conn.connect", f"net:{place}~shs:{key}"),
-                ("conn.connect", f"ws://{place}~shs:{key}"),
-                ("invite.accept", f"{place}:@{key}.ed25519~{key}"),
+                ("conn.connect", f"net:{host_and_port}~shs:{key}"),
+                ("conn.connect", f"ws://{host_and_port}~shs:{key}"),
+                ("invite.accept", f"{host_and_port}:@{key}.ed25519~{key}"),
             ):
                 with pytest.raises(ApiError, match="private network"):
                     await OfflineClient(member).call(method, address)
             with pytest.raises(ApiError, match="private network"):
-                await member.http_client.send("POST", f"https://{place}/", b"", {})
+                await member.http_client.send("POST", f"https://{host_and_port}/", b"", {})
     assert not callers

@@ -130,7 +130,7 @@ def test_private_text_is_not_reported(open_peer: OpenPeer) -> None:
 def test_a_log_that_cannot_be_read_is_reported_and_does_no_more_harm(
     open_peer: OpenPeer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def fail(*place: object) -> list[object]:
+    def fail(*args: object) -> list[object]:
         raise StoreReadFailed("the disk")
 
     async def run() -> None:

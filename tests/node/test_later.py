@@ -29,7 +29,7 @@ def test_a_client_of_a_running_peer_imports_no_peer() -> None:
 
 def test_every_function_that_an_app_names_exists() -> None:
     for app in all_apps():
-        of_kinds = [each for kind in app.kinds for each in (kind.title, kind.path)]
+        of_kinds = [function for kind in app.kinds for function in (kind.title, kind.path)]
         for function in (app.private_path, app.message_part, app.newest_posts, *of_kinds):
             assert function is None or function.__name__
 

@@ -58,13 +58,13 @@ BARE_TASK = re.compile(r"(?<!\btasks\.)\b(?:create_task|ensure_future)\b")
 
 def test_no_task_bypasses_the_supervisor() -> None:
     source = Path(lichen.__file__).parent
-    found = {
+    counts = {
         path.relative_to(source).as_posix(): count
         for package in ("api", "appkit", "apps", "features", "node", "rooms", "web")
         for path in (source / package).rglob("*.py")
         if (count := len(BARE_TASK.findall(path.read_text("utf-8"))))
     }
-    assert found == BARE_TASKS, "use Loops.start, Part.keep_running, app_loop or start_job"
+    assert counts == BARE_TASKS, "use Loops.start, Part.keep_running, app_loop or start_job"
 
 
 async def settle() -> None:
@@ -100,11 +100,11 @@ class Work:
 
 @pytest.fixture
 async def work(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Work]:
-    made = Work()
-    monkeypatch.setattr(loops, "monotonic", lambda: made.now)
-    monkeypatch.setattr(loops, "wait_at_most", made.pause)
-    yield made
-    await made.group.close()
+    work = Work()
+    monkeypatch.setattr(loops, "monotonic", lambda: work.now)
+    monkeypatch.setattr(loops, "wait_at_most", work.pause)
+    yield work
+    await work.group.close()
 
 
 async def test_pauses_double_until_a_run_has_lasted(work: Work) -> None:
@@ -191,9 +191,9 @@ async def test_the_loops_of_an_app_fail_separately(work: Work) -> None:
 
     work.group.start("app", "App", both)
     await work.fail(3)
-    assert [(each.name, each.title) for each in work.group.problems()] == [("bad", "App")]
+    assert [(problem.name, problem.title) for problem in work.group.problems()] == [("bad", "App")]
     await work.group.close()
-    assert [each.cancelled() for each in other.runs] == [True]
+    assert [task.cancelled() for task in other.runs] == [True]
     assert work.group.problems() == []
 
 
@@ -202,7 +202,7 @@ async def test_a_job_is_logged_without_its_text_and_not_repeated(work: Work) -> 
         task = start_job("a", work.run())
         await work.fail(1)
     assert task.done()
-    assert [each["task"] for each in logged] == ["a"]
+    assert [entry["task"] for entry in logged] == ["a"]
     assert "a private text" not in str(logged)
 
 
@@ -215,7 +215,7 @@ def test_a_postponed_step_is_logged_once_for_each_reason() -> None:
             with postponed.attempt("step", OSError):
                 if error:
                     raise error
-    reasons = [each["reason"] for each in logged]
+    reasons = [entry["reason"] for entry in logged]
     assert reasons == ["refused: {name} has not moved out.", "ENOSPC", "ENOSPC"]
     with pytest.raises(OSError, match="photo"), postponed.attempt("step"):
         raise full

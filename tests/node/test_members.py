@@ -60,7 +60,7 @@ def browser_of(server: web.WebServer) -> httpx.AsyncClient:
 
 
 def store_threads() -> set[threading.Thread]:
-    return {each for each in threading.enumerate() if not each.name.startswith("asyncio")}
+    return {thread for thread in threading.enumerate() if not thread.name.startswith("asyncio")}
 
 
 async def test_publishing_ends_once_what_is_under_way_is_durable(member: Any, until: Any) -> None:
@@ -159,14 +159,14 @@ async def test_equal_blobs_share_space_but_not_access(member: Any, tmp_path: Pat
         blob = await bea.blobs.add(b"photo")
         assert await cy.blobs.read(blob) is None
         await cy.blobs.add(b"photo")
-        hers, his = (each.store.blobs.file(blob) for each in (bea, cy))
+        hers, his = (member.store.blobs.file(blob) for member in (bea, cy))
         assert hers.samefile(his)
         await bea.blobs.remove(blob)
         assert sweep_shared_blobs(tmp_path / "shared") == 0
-        assert [await each.blobs.read(blob) for each in (bea, cy)] == [None, b"photo"]
+        assert [await member.blobs.read(blob) for member in (bea, cy)] == [None, b"photo"]
         his.write_bytes(b"damaged")
         await bea.blobs.add(b"photo")
-        assert [await each.blobs.read(blob) for each in (cy, bea)] == [None, b"photo"]
+        assert [await member.blobs.read(blob) for member in (cy, bea)] == [None, b"photo"]
     hers.unlink()
     assert sweep_shared_blobs(tmp_path / "shared") == len(b"photo")
 
@@ -220,8 +220,8 @@ async def test_the_budget_of_a_member(
 async def test_a_failure_leaves_nothing_behind(
     member: Any, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
-    async def fail(self: CircleFeeds, **named: Any) -> None:
-        await original(self, **named)
+    async def fail(self: CircleFeeds, **kwargs: Any) -> None:
+        await original(self, **kwargs)
         raise StoreReadFailed("damaged")
 
     original = getattr(CircleFeeds, step)
@@ -246,7 +246,7 @@ def test_slow_queries_leave_threads_for_the_others() -> None:
         with for_member(Path("cy")):
             assert isinstance(pool.submit(int, "x").exception(), ValueError)
             pool.submit(is_free.set)
-        assert all(each.result() for each in slow)
+        assert all(future.result() for future in slow)
 
 
 async def test_pictures_are_scaled_one_at_a_time_in_turns(monkeypatch: pytest.MonkeyPatch) -> None:

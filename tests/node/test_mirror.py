@@ -23,7 +23,7 @@ async def call(peer: Any, name: str, **options: Any) -> Any:
 
 
 async def shows(peer: Any, **members: Any) -> bool:
-    entries: list[Any] = [each async for each in OfflineClient(peer).source("mirror.list")]
+    entries: list[Any] = [entry async for entry in OfflineClient(peer).source("mirror.list")]
     return bool(members.items() <= entries[-1].items())
 
 
@@ -57,8 +57,8 @@ def test_a_reader_gets_feed_and_blob_while_the_author_is_away(
             await asyncio.wrap_future(mirror.store.wait_folded())
             await mirror.blob_quota.change(1)
             async with run_app_work(mirror):
-                for each in (feed, mirror.keyring.id):
-                    await OfflineClient(third).call("social.follow", each)
+                for followed in (feed, mirror.keyring.id):
+                    await OfflineClient(third).call("social.follow", followed)
                 await link_up(third, mirror)
                 await until(lambda: third.blobs.want(blob))
                 await until(lambda: third.store.log.received(feed) == 2)
@@ -106,7 +106,7 @@ def test_sync_mirrors_without_background_work(
             await link_up(mirror, author)
             for quota, size in ((1, None), (10_000, 3)):
                 await call(mirror, "quota", perFeed=quota)
-                reports = [each async for each in sync.SyncRun(mirror, Sync(replicas=0)).run()]
+                reports = [report async for report in sync.SyncRun(mirror, Sync(replicas=0)).run()]
                 assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
     monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)

@@ -74,7 +74,9 @@ def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> No
         choices = own.shell.core.choices(0)
         await own.close()
         assert choices.dialled_max == 4
-        assert [(each.carries, each.is_estimate) for each in choices.candidates] == [(3, False)]
+        assert [(candidate.carries, candidate.is_estimate) for candidate in choices.candidates] == [
+            (3, False)
+        ]
 
     with reserve_port() as port:
         asyncio.run(scene(port))
@@ -88,7 +90,7 @@ def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
             shell = site.service.shell
             address = events.Address(friend.listeners.addresses()[0], friend.keyring.id)
             shell.deliver(events.AddressAdded(address))
-            await until(lambda: [each.brought for each in shell.core.choices(0).links] == [3])
+            await until(lambda: [link.brought for link in shell.core.choices(0).links] == [3])
             page = (await site.get("/network")).text
             assert "You asked for this connection." in page
             assert 'data-word="New messages">3<' in page

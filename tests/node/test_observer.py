@@ -38,10 +38,12 @@ class Line:
         self._handle(events.Connected(self._number, peer.id, True, peer.address, {}))
 
     def _handle(self, event: events.Event) -> list[Command]:
-        found = [each.command for each in self._observer.handle(event, 0) if isinstance(each, Send)]
-        for command in found:
+        commands = [
+            output.command for output in self._observer.handle(event, 0) if isinstance(output, Send)
+        ]
+        for command in commands:
             self._wire.perform(command)
-        return found
+        return commands
 
     def _receive(self) -> list[Any]:
         self._socket.sendall(self._wire.data_to_send())

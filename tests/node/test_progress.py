@@ -39,10 +39,10 @@ def test_a_stalled_sync_has_no_estimate() -> None:
     clock = Clock()
     pace = RateMeter(clock)
     for _ in range(5):
-        found = pace.measure(10, 500)
+        progress = pace.measure(10, 500)
         clock.now += 1
-    assert found is not None
-    assert (found.rate, found.left_s) == (0.0, None)
+    assert progress is not None
+    assert (progress.rate, progress.left_s) == (0.0, None)
 
 
 def test_the_rate_is_that_of_the_last_seconds() -> None:
@@ -51,21 +51,21 @@ def test_the_rate_is_that_of_the_last_seconds() -> None:
     have = 0
     for speed in (1000, 10):
         for _ in range(2 * SAMPLES_MAX):
-            found = pace.measure(have, 100_000)
+            progress = pace.measure(have, 100_000)
             clock.now += SAMPLE_S
             have += int(speed * SAMPLE_S)
-    assert found is not None
-    assert found.rate == 10
+    assert progress is not None
+    assert progress.rate == 10
 
 
 def test_asking_often_changes_nothing() -> None:
     clock = Clock()
     pace = RateMeter(clock)
     for number in range(1000):
-        found = pace.measure(number, 5000)
+        progress = pace.measure(number, 5000)
         clock.now += 0.01
-    assert found is not None
-    assert 99 < found.rate < 101
+    assert progress is not None
+    assert 99 < progress.rate < 101
 
 
 def test_a_new_flood_is_measured_afresh() -> None:
@@ -75,6 +75,6 @@ def test_a_new_flood_is_measured_afresh() -> None:
     clock.now += 10
     assert pace.measure(1000, 0) is None
     clock.now += 1000
-    found = pace.measure(1000, 1000)
-    assert found is not None
-    assert found.left_s is None
+    progress = pace.measure(1000, 1000)
+    assert progress is not None
+    assert progress.left_s is None

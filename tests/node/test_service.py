@@ -160,10 +160,10 @@ def test_signal_ends_a_peer_cleanly(
 
 def test_directory_in_use_names_the_process_that_has_it(start: Start, open_peer: OpenPeer) -> None:
     process = start()
-    fault = asyncio.run(refusal(open_peer))
-    assert fault.slug == "locked"
-    assert fault.exit_code == 11
-    assert f"process {process.popen.pid}" in fault.message
+    error = asyncio.run(refusal(open_peer))
+    assert error.slug == "locked"
+    assert error.exit_code == 11
+    assert f"process {process.popen.pid}" in error.message
 
 
 @pytest.mark.unix("forks")
@@ -172,12 +172,12 @@ def test_of_twenty_simultaneous_starts_one_wins(tmp_path: Path) -> None:
     pipe = subprocess.PIPE
     with forking.spawn(command, stdin=pipe, stdout=pipe, stderr=pipe) as racers:
         lines = [racers.stdout.readline().decode().split(maxsplit=2) for _ in range(20)]
-        winners = [words[0] for words in lines if words[1] == "won"]
+        winners = [fields[0] for fields in lines if fields[1] == "won"]
         assert len(winners) == 1, lines
-        for words in lines:
-            if words[0] not in winners:
-                assert words[1] == "locked", words
-                assert f"process {winners[0]}" in words[2] or "another process" in words[2]
+        for fields in lines:
+            if fields[0] not in winners:
+                assert fields[1] == "locked", fields
+                assert f"process {winners[0]}" in fields[2] or "another process" in fields[2]
         _out, err = racers.communicate(timeout=30)
         assert (racers.returncode, err) == (0, b"")
     assert Home(tmp_path / "peer").secret.exists()
@@ -236,8 +236,8 @@ def test_keys_of_the_network_are_remembered_and_another_one_refused(open_peer: O
             {"hmac_key": b"i" * 32},
             {"network_key": network_key_default(), "hmac_key": HMAC_KEY},
         ):
-            fault = await refusal(open_peer, **wrong)
-            assert (fault.slug, fault.exit_code) == ("wrong-key", 12)
+            error = await refusal(open_peer, **wrong)
+            assert (error.slug, error.exit_code) == ("wrong-key", 12)
         async with open_peer(network_key=NETWORK_KEY, hmac_key=HMAC_KEY) as peer:
             assert peer.store.log.received(peer.keyring.id) == 2
 
@@ -257,14 +257,14 @@ def test_secret_that_is_gone_is_not_replaced(open_peer: OpenPeer, tmp_path: Path
     async def run() -> None:
         async with open_peer() as peer:
             own = peer.keyring.id
-            kept = peer.home.secret.read_bytes()
+            secret_bytes = peer.home.secret.read_bytes()
             peer.home.secret.unlink()
-        fault = await refusal(open_peer)
-        assert (fault.slug, fault.exit_code) == ("no-identity", 10)
-        assert own in fault.message
+        error = await refusal(open_peer)
+        assert (error.slug, error.exit_code) == ("no-identity", 10)
+        assert own in error.message
         secret = Home(tmp_path / "peer").secret
         assert not secret.exists()
-        secret.write_bytes(kept)
+        secret.write_bytes(secret_bytes)
         secret.chmod(0o400)
         async with open_peer() as peer:
             assert peer.keyring.id == own
@@ -278,9 +278,9 @@ def test_secret_of_somebody_else_is_refused(open_peer: OpenPeer) -> None:
             own = peer.keyring.id
             peer.home.secret.unlink()
             write_secret(peer.home, generate_identity(b"\3" * 32))
-        fault = await refusal(open_peer)
-        assert own in fault.message
-        assert fault.slug == "wrong-key"
+        error = await refusal(open_peer)
+        assert own in error.message
+        assert error.slug == "wrong-key"
 
     asyncio.run(run())
 
@@ -320,10 +320,10 @@ def test_files_that_cannot_be_used(
             path = peer.home.directory / file
         spoil(path)
         before = path.read_bytes()
-        fault = await refusal(open_peer)
-        assert words in fault.message
-        assert str(path) in fault.message
-        assert fault.slug == ("failed" if spoil is spoil_version else "damaged")
+        error = await refusal(open_peer)
+        assert words in error.message
+        assert str(path) in error.message
+        assert error.slug == ("failed" if spoil is spoil_version else "damaged")
         assert path.read_bytes() == before, "what cannot be understood is left alone"
 
     asyncio.run(run())
@@ -335,8 +335,8 @@ def test_damaged_pages_end_in_an_error_not_in_a_crash(open_peer: OpenPeer) -> No
             await peer.publish([POST] * 500)
             path = peer.home.directory / "log.db"
         spoil_pages(path)
-        fault = await refusal(open_peer)
-        assert fault.slug == "damaged"
+        error = await refusal(open_peer)
+        assert error.slug == "damaged"
         assert await refusal(open_peer), "nothing of the first attempt is left behind"
 
     asyncio.run(run())
@@ -373,8 +373,8 @@ def test_views_are_rebuilt_when_they_are_damaged(open_peer: OpenPeer) -> None:
 
     with capture_logs() as entries:
         asyncio.run(run())
-    lines = [each["words"] for each in entries if each["event"] == "store"]
-    assert any("rebuilt from the log" in words for words in lines), "it is written down"
+    lines = [entry["words"] for entry in entries if entry["event"] == "store"]
+    assert any("rebuilt from the log" in line for line in lines), "it is written down"
 
 
 @pytest.mark.parametrize(("owner", "step"), [(Store, "bind_own"), (Local, "begin_run")])

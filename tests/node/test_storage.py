@@ -46,7 +46,7 @@ def test_a_feed_stops_at_the_limit_until_it_is_lifted(
             async with open_peer() as peer:
                 await link_up(peer, friend)
                 await until(lambda: peer.store.log.received(friend.keyring.id) == 5)
-                *_, report = [each async for each in sync.SyncRun(peer, Sync(replicas=0)).run()]
+                *_, report = [report async for report in sync.SyncRun(peer, Sync(replicas=0)).run()]
                 assert (report.is_timed_out, report.limited_feeds) == (False, [feed])
                 assert peer.store.log.received(feed) == 3
                 status = await call(peer, "status")

@@ -201,5 +201,5 @@ def test_any_text_is_read_or_refused(text: str) -> None:
     ):
         try:
             read()
-        except ApiError as fault:
-            assert fault.slug == "usage"  # noqa: PT017 (most texts are refused, not all)
+        except ApiError as error:
+            assert error.slug == "usage"  # noqa: PT017 (most texts are refused, not all)

@@ -76,11 +76,11 @@ def test_a_dismissed_request_is_saved_later_and_restored(
         return [row["author"] for row in (await site.call("activity.requests", options))["rows"]]
 
     async def finish(records: Any) -> None:
-        assert [each async for each in records][-1].done
+        assert [record async for record in records][-1].done
 
     async def before(site: Any) -> None:
-        for each in (eve, mal):
-            each.write(type="post", text="Hello", mentions=[site.own])
+        for person in (eve, mal):
+            person.write(type="post", text="Hello", mentions=[site.own])
         await site.receive(eve, mal)
         with full_disk():
             with pytest.raises(ApiError, match=NOT_SAVED):

@@ -26,11 +26,11 @@ def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
     ready = threading.Event()
     threads = []
     faults = []
-    told: dict[str, Any] = {}
+    running: dict[str, Any] = {}
 
     async def serve() -> None:
-        told["stop"], told["loop"] = asyncio.Event(), asyncio.get_running_loop()
-        told["loop"].set_exception_handler(lambda _loop, context: faults.append(context))
+        running["stop"], running["loop"] = asyncio.Event(), asyncio.get_running_loop()
+        running["loop"].set_exception_handler(lambda _loop, context: faults.append(context))
         service = Service(
             Home(tmp_path / "live"), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API
         )
@@ -38,9 +38,9 @@ def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
         try:
             service.home.socket.parent.mkdir(parents=True, exist_ok=True)
             async with open_web(service, 0) as server:
-                told["port"] = server.port
+                running["port"] = server.port
                 ready.set()
-                await told["stop"].wait()
+                await running["stop"].wait()
         finally:
             await service.close()
 
@@ -49,11 +49,11 @@ def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
         threads.append(thread)
         thread.start()
         assert ready.wait(30)
-        return told["port"]
+        return running["port"]
 
     yield start
     for thread in threads:
-        told["loop"].call_soon_threadsafe(told["stop"].set)
+        running["loop"].call_soon_threadsafe(running["stop"].set)
         thread.join(30)
         assert not thread.is_alive()
     os.umask(umask)

@@ -34,7 +34,7 @@ class Inspector(html.parser.HTMLParser):
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         assert tag in TAGS, tag
         if tag in {"blockquote", "ol", "table", "ul"}:
-            attrs = [each for each in attrs if each != ("dir", "auto")]
+            attrs = [attribute for attribute in attrs if attribute != ("dir", "auto")]
         names = [name for name, _value in attrs]
         assert len(set(names)) == len(names), names
         assert set(names) <= ATTRIBUTES.get(tag, set()), (tag, names)

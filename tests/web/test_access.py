@@ -190,7 +190,7 @@ def test_sessions_are_limited_and_the_oldest_is_evicted(logins: Logins) -> None:
     logins.clock.now += DAY_S
     assert logins.access.is_session(values[0])
     newest = logins.let_in()
-    assert [logins.access.is_session(each) for each in (values[0], values[1], newest)] == [
+    assert [logins.access.is_session(session) for session in (values[0], values[1], newest)] == [
         True,
         False,
         True,
@@ -199,14 +199,22 @@ def test_sessions_are_limited_and_the_oldest_is_evicted(logins: Logins) -> None:
 
 
 def test_a_session_ends_at_once(logins: Logins) -> None:
-    one = logins.let_in()
-    two = logins.let_in()
-    three = logins.let_in()
-    logins.access.end_session(one)
-    assert [logins.access.is_session(each) for each in (one, two, three)] == [False, True, True]
-    assert logins.access.end_others(two) == 1
+    first = logins.let_in()
+    second = logins.let_in()
+    third = logins.let_in()
+    logins.access.end_session(first)
+    assert [logins.access.is_session(session) for session in (first, second, third)] == [
+        False,
+        True,
+        True,
+    ]
+    assert logins.access.end_others(second) == 1
     logins.restart()
-    assert [logins.access.is_session(each) for each in (one, two, three)] == [False, True, False]
+    assert [logins.access.is_session(session) for session in (first, second, third)] == [
+        False,
+        True,
+        False,
+    ]
 
 
 @pytest.mark.parametrize("kept", [7, [], {"x": "y"}, {"x": None}, "all", {"x": True, "y": 1.5}])
@@ -264,16 +272,16 @@ def test_whoever_comes_back_every_day_stays_signed_in(visit: Visit) -> None:
 def test_leaving_and_letting_no_other_in(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         name = site.server.access.cookie
-        mine = site.browser.cookies.pop(name)
+        own_cookie = site.browser.cookies.pop(name)
         await site.browser.get(site.server.access.make_link(site.server.origin).url)
         other = site.browser.cookies[name]
-        assert mine != other
+        assert own_cookie != other
         answer = await site.post("/leave", {"others": "1"})
         assert answer.headers["location"] == "/settings/devices#browsers"
         assert (await site.get("/people")).status_code == 200
-        site.browser.cookies.set(name, mine, domain="127.0.0.1", path="/")
+        site.browser.cookies.set(name, own_cookie, domain="127.0.0.1", path="/")
         site.browser.cookies.clear()
-        site.browser.cookies.set(name, mine)
+        site.browser.cookies.set(name, own_cookie)
         assert (await site.get("/people")).status_code == 401
         site.browser.cookies.clear()
         site.browser.cookies.set(name, other)

@@ -56,10 +56,10 @@ def test_status_has_boxes_for_errors_only(
     visit: Callable[[Any], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     verdicts = {"clock": "ok", "disk": "ok", "apps": "warn", "lan": "warn"}
-    found = [Finding(check, verdict, "words") for check, verdict in verdicts.items()]
+    findings = [Finding(check, verdict, "words") for check, verdict in verdicts.items()]
 
     async def examine(_service: object, *, is_thorough: bool) -> list[Finding]:
-        return found
+        return findings
 
     monkeypatch.setattr("lichen.program.pages.status.examine", examine)
 

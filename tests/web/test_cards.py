@@ -23,8 +23,8 @@ def rendered(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 async def befriend(site: Any, *people: Any) -> None:
-    for each in people:
-        await site.call("publish", {"type": "contact", "contact": each.id, "following": True})
+    for person in people:
+        await site.call("publish", {"type": "contact", "contact": person.id, "following": True})
     await site.receive(*people)
 
 
@@ -67,11 +67,11 @@ def test_a_card_follows_names_edits_replies_blocks_and_deletions(visit: Play, wr
             "Bertram": (bert, {"type": "about", "about": bert.id, "name": "Bertram"}),
             "Deleted by its author": (anna, {"type": "drop-content-request", "hash": post}),
         }
-        for shown, (author, content) in changes.items():
-            assert shown not in await home(site)
+        for text, (author, content) in changes.items():
+            assert text not in await home(site)
             author.write(content)
             await site.receive(author)
-            assert shown in await home(site)
+            assert text in await home(site)
         assert "Bracken" not in await home(site)
         await site.call("publish", {"type": "contact", "contact": bert.id, "blocking": True})
         assert "Horsetail" not in await home(site)
@@ -104,17 +104,17 @@ def test_counters_are_kept_until_something_changes(
     visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        asked = []
+        calls = []
         ask = navigation.ask
         anna = writer(1)
         now = time.time()
-        monkeypatch.setattr(navigation, "ask", lambda *args: asked.append(1) or ask(*args))
+        monkeypatch.setattr(navigation, "ask", lambda *args: calls.append(1) or ask(*args))
         await befriend(site, anna)
         monkeypatch.setattr("lichen.web.frame.time.time", lambda: now)
         for _ in range(5):  # the first pages store a few settings
-            asked.clear()
+            calls.clear()
             page = await home(site)
-        assert asked == []
+        assert calls == []
         assert "<title>(" not in page
         post = anna.write(type="post", text="Hello", mentions=[{"link": site.own}])
         await site.receive(anna)

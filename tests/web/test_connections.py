@@ -81,7 +81,7 @@ def test_a_flood_displaces_only_its_own_kind() -> None:
             silent = [await crowd.connect() for _ in range(20)]
             greedy = [await crowd.sign_in("bea") for _ in range(6)]
             assert await silent[0][0].read() == b""
-            assert [await ask(each, "bea") for each in greedy] == [None] * 2 + [204] * 4
+            assert [await ask(connection, "bea") for connection in greedy] == [None] * 2 + [204] * 4
             assert await ask(ana, "ana") == 204
 
     asyncio.run(scene())
@@ -107,12 +107,12 @@ def test_the_busiest_network_gives_way() -> None:
     async def scene() -> None:
         sockets = [Mock() for _ in range(10)]
         async with aclosing(ConnectionPool(lambda _: asyncio.sleep(600))) as pool:
-            for number, each in enumerate(sockets):
-                pool.add(each, f"2001:db8::{number}" if number else "::ffff:192.0.2.1")
+            for number, sock in enumerate(sockets):
+                pool.add(sock, f"2001:db8::{number}" if number else "::ffff:192.0.2.1")
             for _ in range(3):
                 await asyncio.sleep(0)
-            assert [n for n, each in enumerate(sockets) if not each.close.called] == [0, 7, 8, 9]
-        assert all(each.close.called for each in sockets)
+            assert [n for n, sock in enumerate(sockets) if not sock.close.called] == [0, 7, 8, 9]
+        assert all(sock.close.called for sock in sockets)
 
     asyncio.run(scene())
 

@@ -38,8 +38,8 @@ def test_the_watch_answers_only_for_own_messages_to_others(visit: Any, writer: A
         await peer.private.publish(POST, [])
         sent = await peer.private.publish(POST, [bert.id, cleo.id])
         site.service.shell.copies.save(bert.id, 3)
-        told: Any = await delivery.watch_copies(asking(site, of=f"1,2,3,9,0,-1,x,{'9' * 30}"))
-        assert told == {
+        copies: Any = await delivery.watch_copies(asking(site, of=f"1,2,3,9,0,-1,x,{'9' * 30}"))
+        assert copies == {
             "0": None,
             "1": {
                 "state": "on-its-way",
@@ -82,16 +82,16 @@ def test_for_a_hosted_reader_it_is_at_their_host(
         ]
         for feed in (bert, cleo):
             site.service.shell.copies.save(feed, len(sent))
-        told: Any = await delivery.watch_copies(asking(site, of="1,2,3,4,5"))
-        assert [(each["text"], each["state"]) for each in told.values()] == [
+        copies: Any = await delivery.watch_copies(asking(site, of="1,2,3,4,5"))
+        assert [(entry["text"], entry["state"]) for entry in copies.values()] == [
             ("Sent", "delivered"),
             ("Delivered", "delivered"),
             ("Sent", "delivered"),
             ("Sent", "on-its-way"),
             ("Sent", "on-its-way"),
         ]
-        said = ("Delivered to", "It is at the host of", "may already have it")
-        assert [[part in each["title"] for part in said] for each in told.values()] == [
+        phrases = ("Delivered to", "It is at the host of", "may already have it")
+        assert [[part in entry["title"] for part in phrases] for entry in copies.values()] == [
             [False, True, False],
             [True, False, False],
             [True, True, False],
@@ -109,16 +109,16 @@ def test_for_a_hosted_reader_it_is_at_their_host(
 def test_a_group_is_warned_only_if_nobody_is_reached(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(seed) for seed in range(1, delivery.NAMES_MAX + 3)]
-        to = ",".join([site.own, "nonsense", *(each.id for each in people)])
-        told: Any = await delivery.watch_route(asking(site, to=to, group="1"))
-        assert "and 2 others, so this may never arrive" in told["text"]
+        to = ",".join([site.own, "nonsense", *(person.id for person in people)])
+        warning: Any = await delivery.watch_route(asking(site, to=to, group="1"))
+        assert "and 2 others, so this may never arrive" in warning["text"]
         people[0].write(type="contact", contact=site.own, following=True)
         people[1].write(type="contact", contact=site.own, blocking=True)
         await site.receive(*people)
         assert await delivery.watch_route(asking(site, to=to, group="1")) is None
-        told = await delivery.watch_route(asking(site, to=to))
-        assert told["text"].startswith(f"You are blocked by {people[1].id[:8]}")
-        assert people[0].id[:8] not in told["text"]
+        warning = await delivery.watch_route(asking(site, to=to))
+        assert warning["text"].startswith(f"You are blocked by {people[1].id[:8]}")
+        assert people[0].id[:8] not in warning["text"]
 
     visit(scene)
 

@@ -39,9 +39,9 @@ def test_a_link_only_shows_a_page(visit: Play, monkeypatch: pytest.MonkeyPatch) 
         monkeypatch.setattr(
             type(site.service.blobs), "want", lambda _self, blob: wanted.append(blob)
         )
-        for ref, place in ((f"@{KEY}.ed25519", "people"), (f"%{KEY}.sha256", "thread")):
+        for ref, section in ((f"@{KEY}.ed25519", "people"), (f"%{KEY}.sha256", "thread")):
             for link in (to_uri(ref), f"SSB://{to_uri(ref)[4:]}/"):
-                assert (await open_link(site, link)).url.path == f"/{place}/{segment_of(ref)}"
+                assert (await open_link(site, link)).url.path == f"/{section}/{segment_of(ref)}"
         blob = f"&{KEY}.sha256"
         assert f'href="/blob/{segment_of(blob)}"' in (await open_link(site, to_uri(blob))).text
 
@@ -50,14 +50,14 @@ def test_a_link_only_shows_a_page(visit: Play, monkeypatch: pytest.MonkeyPatch) 
         assert (
             "Accept and follow" in (await open_link(site, invites.encode_friend_link(friend))).text
         )
-        shown = await open_link(site, f"ssb:address/multiserver?multiserverAddress={address}")
-        assert address in shown.text
+        page = await open_link(site, f"ssb:address/multiserver?multiserverAddress={address}")
+        assert address in page.text
 
         for link in ("ssb:feed/classic/cut", "//example.org", '"><script>', "\ud800", "a" * 99_999):
-            shown = await open_link(site, link)
-            assert (shown.status_code, shown.url.path) == (400, "/link")
-            assert "This link cannot be opened" in shown.text
-            assert "<script>" not in shown.text
+            page = await open_link(site, link)
+            assert (page.status_code, page.url.path) == (400, "/link")
+            assert "This link cannot be opened" in page.text
+            assert "<script>" not in page.text
         assert (site.own_messages(), wanted, await site.call("conn.addresses")) == ([], [], [])
 
     visit(scene)

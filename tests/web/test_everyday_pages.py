@@ -40,12 +40,12 @@ def test_no_key_and_no_mechanics(visit: Any, writer: Any) -> None:
         account = (await site.post("/market/accounts/new", form)).headers["location"]
         ids = {"own": site.own, "ben": ben.id, "post": post, "circle": circle, "poll": poll}
         paths = PATHS.format_map({name: segment_of(ref) for name, ref in ids.items()}).split()
-        found = []
+        jargon = []
         for path in (*paths, account):
             text = (await text_at(site, path)).replace(str(site.service.home.directory), "")
-            found += [(path, each) for each in KEY.findall(text) + MECHANICS.findall(text)]
+            jargon += [(path, term) for term in KEY.findall(text) + MECHANICS.findall(text)]
             assert not (path.startswith("/market") and "group" in text), path
-        assert found == []
+        assert jargon == []
 
     visit(scene)
 

@@ -91,8 +91,8 @@ def test_a_file_is_shown_by_what_it_is(text: str, kind: str, markup: str) -> Non
 )
 def test_consecutive_pictures_form_a_grid(text: str, grids: list[int]) -> None:
     markup = shown(text.replace("P", f"![a b]({BLOB})"), FakeFiles("image/png"))
-    found = re.findall(r'<div class="photos">(.*?)</div>', markup)
-    assert [each.count(PICTURE) for each in found] == grids
+    grid_markups = re.findall(r'<div class="photos">(.*?)</div>', markup)
+    assert [grid.count(PICTURE) for grid in grid_markups] == grids
     assert markup.count(PICTURE) == text.count("P")
 
 
@@ -116,11 +116,11 @@ def test_the_key_of_a_boxed_file_reaches_the_file_lookup() -> None:
 
 
 def test_a_missing_picture_says_what_it_shows_and_how_it_stands() -> None:
-    asked = shown(f'![our "<oven>"]({BLOB})', FakeFiles())
-    assert '<b>our "&lt;oven&gt;"</b>' in asked
-    assert 'data-label="our &quot;&lt;oven&gt;&quot;"' in asked
-    assert "Connected computers are being asked" in asked
-    assert "<img" not in asked
+    placeholder = shown(f'![our "<oven>"]({BLOB})', FakeFiles())
+    assert '<b>our "&lt;oven&gt;"</b>' in placeholder
+    assert 'data-label="our &quot;&lt;oven&gt;&quot;"' in placeholder
+    assert "Connected computers are being asked" in placeholder
+    assert "<img" not in placeholder
     strange = shown(f"![a]({BLOB})", FakeFiles(is_kept=False))
     assert "being asked" not in strange
     assert f'<a href="{PATH}">Get it</a>' in strange

@@ -61,7 +61,7 @@ async def test_the_same_at_the_same_time_is_done_once() -> None:
     sent = [send(sending, handle, text="x") for _ in range(5)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
-    assert {(await each).to for each in sent} == {"/a"}  # type: ignore[union-attr]
+    assert {(await task).to for task in sent} == {"/a"}  # type: ignore[union-attr]
     assert handle.count == 1
     assert await send(sending, handle, text="x") == Moved("/b"), "without a word it is done again"
 
@@ -88,8 +88,8 @@ async def test_what_failed_may_be_sent_again(failure: Any) -> None:
     sent = [send(sending, handle, once="w") for _ in range(2)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
-    for each in await asyncio.gather(*sent, return_exceptions=True):
-        assert each is failure
+    for outcome in await asyncio.gather(*sent, return_exceptions=True):
+        assert outcome is failure
     assert await send(sending, handle, once="w") == Moved("/a")
     assert handle.count == 2
 
@@ -103,8 +103,8 @@ async def test_a_bounded_number_is_remembered(monkeypatch: pytest.MonkeyPatch) -
     waiting = send(sending, slow, once="slow")
     await asyncio.sleep(0)
     handle.may_go_on.set()
-    for word in "abc":
-        await send(sending, handle, once=word)
+    for token in "abc":
+        await send(sending, handle, once=token)
     assert len(sending._answers) == 2
     slow.may_go_on.set()
     with pytest.raises(ApiError, match=r"No\."):
@@ -115,10 +115,10 @@ def test_a_post_sent_five_times_is_published_once(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         answers = await asyncio.gather(*(site.post("/write", FORM) for _ in range(5)))
         again = await site.post("/write", FORM)
-        assert {each.headers["location"] for each in (*answers, again)} == {
+        assert {response.headers["location"] for response in (*answers, again)} == {
             answers[0].headers["location"]
         }
-        assert [each["text"] for each in site.own_messages()] == ["hello"]
+        assert [content["text"] for content in site.own_messages()] == ["hello"]
         await site.post("/write", {**FORM, "text": "something else"})
         assert len(site.own_messages()) == 2
 
@@ -131,7 +131,7 @@ def test_followed_by_a_double_click_is_followed_once(visit: Visit, writer: Any) 
         segment = anna.id[1:44].replace("+", "-").replace("/", "_")
         path = f"/people/{segment}/relate"
         await asyncio.gather(*(site.post(path, {"act": "follow"}) for _ in range(3)))
-        assert [each["type"] for each in site.own_messages()] == ["contact"]
+        assert [content["type"] for content in site.own_messages()] == ["contact"]
 
     visit(scene)
 
@@ -151,7 +151,7 @@ def test_what_was_written_after_the_session_ended_comes_back(visit: Visit) -> No
         await site.browser.get(site.server.access.make_link(site.server.origin).url)
         sent = await site.post("/write", {**FORM, "text": text, "channel": "garden"})
         assert sent.status_code == 303
-        assert [each["text"] for each in site.own_messages()] == [text]
+        assert [content["text"] for content in site.own_messages()] == [text]
 
     visit(scene)
 

@@ -72,9 +72,9 @@ async def make_known(site: Any) -> None:
 
 
 def assert_tells_nothing(site: Any, answer: Any) -> None:
-    told = answer.text + repr(answer.headers)
+    response_text = answer.text + repr(answer.headers)
     for secret in (site.own, site.own[1:10], SECRET_NAME, SECRET_TEXT):
-        assert secret not in told, answer.url
+        assert secret not in response_text, answer.url
 
 
 def watch_handlers(monkeypatch: pytest.MonkeyPatch) -> list[str]:
@@ -98,12 +98,12 @@ def watch_pages(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         reached.append("form")
         raise AssertionError("a form was handled")
 
-    def asked(*_arguments: Any) -> Any:
+    def questions(*_arguments: Any) -> Any:
         reached.append("live")
         raise AssertionError("a watch was asked")
 
     monkeypatch.setattr(FormDeduplicator, "answer", answered)
-    monkeypatch.setattr(Live, "questions", asked)
+    monkeypatch.setattr(Live, "questions", questions)
     return reached
 
 
@@ -286,17 +286,17 @@ def test_what_may_be_kept_and_what_may_not(visit: Visit) -> None:
         static = re.findall(r'"(/static/[^"#]+)"', page.text)
         assert len(static) >= 4
         for path in static:
-            kept = await site.get(path)
-            assert kept.status_code == 200
-            assert kept.headers["cache-control"] == "public, max-age=31536000, immutable"
+            response = await site.get(path)
+            assert response.status_code == 200
+            assert response.headers["cache-control"] == "public, max-age=31536000, immutable"
             stale = path.split("/")
             stale[2] = "0" * 12
             assert (await site.get("/".join(stale))).status_code == 404
         face = re.search(r'/face/[^"]+', page.text)
         assert face is not None
-        kept = await site.get(face[0])
-        assert kept.headers["cache-control"] == "private, max-age=31536000, immutable"
-        assert kept.headers["content-type"] == "image/svg+xml"
+        response = await site.get(face[0])
+        assert response.headers["cache-control"] == "private, max-age=31536000, immutable"
+        assert response.headers["content-type"] == "image/svg+xml"
         assert page.headers["cache-control"] == "private, no-cache"
 
     visit(scene)

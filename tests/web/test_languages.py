@@ -48,10 +48,10 @@ class Texts(HTMLParser):
         self.texts: list[str] = []
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        given = dict(attrs)
+        attributes = dict(attrs)
         if tag not in {"meta", "link", "input", "img", "br", "use"}:
-            self.open.append((tag, f"{given.get('class')} {given.get('role')}"))
-        self.texts += [value for name, value in given.items() if name in SAID and value]
+            self.open.append((tag, f"{attributes.get('class')} {attributes.get('role')}"))
+        self.texts += [value for name, value in attributes.items() if name in SAID and value]
 
     def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         """Leave what is closed at once alone: it is a piece of an icon."""
@@ -157,8 +157,8 @@ async def found_circle(site: Any, member: Any, applicant: Any) -> list[str]:
     await site.call(
         "publish", {"type": "circle", "circle": circle, "after": circle, "add": [member.id]}
     )
-    for each in (member, applicant):
-        each.write(type="circle-member", circle=circle, joined=True)
+    for person in (member, applicant):
+        person.write(type="circle-member", circle=circle, joined=True)
     options = {"choice": ["Ж2", "Ж3"], "date": ["2099-05-17", "2099-05-18"], "pledge": ["2", "3"]}
     options |= {"sign-up": ["Ж2 = 2"], "task": [], "proposal": []}
     paths = ["/circles", "/circles/new", "/questions", "/questions/new"]
@@ -238,7 +238,7 @@ def jargon_in(html: str) -> list[str]:
     parser = Texts()
     parser.feed(html)
     whole = " ".join(parser.texts)
-    known = {term for term, words in EXPLAINED.items() if re.search(words, whole)}
+    known = {term for term, pattern in EXPLAINED.items() if re.search(pattern, whole)}
     return [
         text
         for text in parser.texts
@@ -265,11 +265,11 @@ def test_pages_use_plain_words(visit: Visit, writer: Any) -> None:
     assert jargon_in("<h1>Rooms</h1><p>A room is a server</p><code>feed</code>") == []
 
     async def scene(site: Any) -> None:
-        found = {}
+        jargon = {}
         for path in [*await furnish(site, writer), *await more_pages(site)]:
             page = (await site.get(path)).text.replace(str(site.service.home.directory), "")
-            found |= dict.fromkeys(jargon_in(page), path)
-        assert found == {}
+            jargon |= dict.fromkeys(jargon_in(page), path)
+        assert jargon == {}
 
     visit(scene)
 
@@ -291,19 +291,19 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(
         def is_closed(method: str, url: str) -> bool:
             path = urlsplit(url).path
             fitting = (page for page, pattern in routes if pattern.match(path))
-            return not next((each.is_everyday for each in fitting if each.method == method), True)
+            return not next((page.is_everyday for page in fitting if page.method == method), True)
 
         monkeypatch.setattr(FrameBuilder, "visit", on_device)
         expose(site.service.home.secret)  # a finding whose remedy names the file
-        found = {}
-        for path in (each for each in paths if not is_closed("GET", each)):
+        leaks = {}
+        for path in (path for path in paths if not is_closed("GET", path)):
             page = (await site.get(path)).text
             offered = [("GET", url) for url in re.findall(' href="(/[^"]*)', page)]
             offered += [("POST", url) for url in re.findall('"post" action="([^"]*)', page)]
-            found |= {each: path for each in offered if is_closed(*each)}
+            leaks |= {target: path for target in offered if is_closed(*target)}
             secrets = (str(site.service.home.directory), "token=", "://git")
-            found |= {("shown", each): path for each in secrets if each in page}
-        assert found == {}
+            leaks |= {("shown", secret): path for secret in secrets if secret in page}
+        assert leaks == {}
 
     visit(scene)
 

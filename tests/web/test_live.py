@@ -28,11 +28,11 @@ CALM_S = 0.3
 class EventStream:
     """One event stream of a page."""
 
-    def __init__(self, lines: Live, site: Any, *asked: str) -> None:
+    def __init__(self, lines: Live, site: Any, *watches: str) -> None:
         peer = site.service.peer_for("")
         visit = OwnVisit(peer, words_for("en"), 0.0, service=site.service)
         self.is_let_in = True
-        self.questions = lines.questions(asked, visit)
+        self.questions = lines.questions(watches, visit)
         self.events: AsyncIterator[bytes] = lines.events(self.questions, lambda: self.is_let_in)
         self._next: asyncio.Task[bytes] | None = None
 
@@ -461,9 +461,9 @@ def test_unknown_watches_are_left_out(asked: str, visit: Play) -> None:
 
 def test_watches_are_limited(visit: Play) -> None:
     async def scene(site: Any) -> None:
-        asked = [f"web.state?{number}" for number in range(50)]
-        line = EventStream(site.server._live, site, *asked)
-        assert list(line.questions) == asked[: limits.WATCHES_PER_PAGE_MAX]
+        watches = [f"web.state?{number}" for number in range(50)]
+        line = EventStream(site.server._live, site, *watches)
+        assert list(line.questions) == watches[: limits.WATCHES_PER_PAGE_MAX]
 
     visit(scene)
 

@@ -53,23 +53,23 @@ def spore_box(spore: Spore) -> Box:
     return (spore.x - 6, spore.y - 6, spore.x + 6, spore.y + 6)
 
 
-def is_apart(one: Box, other: Box) -> bool:
-    return one[2] <= other[0] or other[2] <= one[0] or one[3] <= other[1] or other[3] <= one[1]
+def is_apart(box: Box, other: Box) -> bool:
+    return box[2] <= other[0] or other[2] <= box[0] or box[3] <= other[1] or other[3] <= box[1]
 
 
 def corners(ring: plan_of._Ring, number: int) -> list[Node]:
     """Return nodes at a position with the largest offset in each direction."""
     x, y = ring.place(number)
-    ways = itertools.product((-plan_of.JITTER, 0, plan_of.JITTER), repeat=2)
+    offsets = itertools.product((-plan_of.JITTER, 0, plan_of.JITTER), repeat=2)
     who = Neighbour(feed(1), "wifi", "")
-    return [Node(who, x + a, y + b, is_asleep=True, vein="", flow="") for a, b in ways]
+    return [Node(who, x + a, y + b, is_asleep=True, vein="", flow="") for a, b in offsets]
 
 
 def test_places_are_apart_however_far_each_stands_beside_its_own() -> None:
     rings = (plan_of.INNER, plan_of.OUTER)
     places = [corners(ring, number) for ring in rings for number in range(ring.places)]
-    for one, other in itertools.combinations(places, 2):
-        for a, b in itertools.product(one, other):
+    for nodes, other_nodes in itertools.combinations(places, 2):
+        for a, b in itertools.product(nodes, other_nodes):
             assert all(is_apart(*pair) for pair in itertools.product(boxes(a), boxes(b)))
 
 
@@ -91,8 +91,8 @@ def test_nobody_stands_on_somebody_else_or_outside(
     groups = [[(x - radius, y - radius, x + radius, y + radius + 24)]]
     groups += [boxes(node) for node in plan.nodes]
     groups += [[spore_box(spore)] for spore in plan.spores]
-    for one, other in itertools.combinations(groups, 2):
-        assert all(is_apart(a, b) for a in one for b in other)
+    for group, other_group in itertools.combinations(groups, 2):
+        assert all(is_apart(a, b) for a in group for b in other_group)
     left, top, width, height = map(float, plan.view_box.split())
     for box in itertools.chain.from_iterable(groups):
         assert left <= box[0]
@@ -164,9 +164,11 @@ def test_labels_are_short_and_stand_for_themselves(name: str, label: str) -> Non
 def test_names_of_strangers_are_escaped_and_nothing_is_inline() -> None:
     hostile = '"><script>1</script>&'
     plan = drawn(draw_map(OWN, linked(1), linked(2), [feed(3)]))
-    made = Renderer((WEB_APP,))._environment(words_for("en"))
-    made.globals |= {"name": lambda _feed: hostile, "face_path": lambda _feed: "/face/x.svg"}
-    text = made.from_string('{% import "web/map.html" as map with context %}{{ map.draw(plan) }}')
+    environment = Renderer((WEB_APP,))._environment(words_for("en"))
+    environment.globals |= {"name": lambda _feed: hostile, "face_path": lambda _feed: "/face/x.svg"}
+    text = environment.from_string(
+        '{% import "web/map.html" as map with context %}{{ map.draw(plan) }}'
+    )
     html = text.render(plan=plan, frame={"own": OWN}, ways=[("wifi", "on this Wi-Fi")])
     assert "<script" not in html
     assert hostile not in html

@@ -182,7 +182,7 @@ def test_longer_than_a_message_is_plain() -> None:
 
 def test_a_post_shows_so_many_pictures_and_links_the_others() -> None:
     blob = "&" + "A" * 43 + "=.sha256"
-    made = render(f"![seen]({blob}) " * (PICTURES_MAX + 5), PATHS)
-    assert made.count("<img") == PICTURES_MAX
-    assert made.count("<a") == 5
-    assert made.count(">seen</a>") == 5
+    markup = render(f"![seen]({blob}) " * (PICTURES_MAX + 5), PATHS)
+    assert markup.count("<img") == PICTURES_MAX
+    assert markup.count("<a") == 5
+    assert markup.count(">seen</a>") == 5

@@ -29,9 +29,9 @@ def draw(count: int, here: int = 0, writing: int | None = None) -> str:
         )
         for n in range(count)
     ]
-    made = Renderer((WEB_APP,))._environment(words_for("en"))
+    environment = Renderer((WEB_APP,))._environment(words_for("en"))
     text = '{% from "web/places.html" import places with context %}{{ places(tabs) }}'
-    return made.from_string(text).render(tabs=tabs)
+    return environment.from_string(text).render(tabs=tabs)
 
 
 @pytest.mark.parametrize(("count", "tabs", "behind"), [(5, 5, 0), (6, 4, 2), (12, 4, 8)])
@@ -77,8 +77,10 @@ async def menu_of(site: Any, path: str = "/guide") -> list[str]:
 
 @NEEDS_GIT
 def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
-    async def switch(site: Any, path: str, shown: str) -> int:
-        return int((await site.post("/settings/menu", {"place": path, "shown": shown})).status_code)
+    async def switch(site: Any, path: str, visibility: str) -> int:
+        return int(
+            (await site.post("/settings/menu", {"place": path, "shown": visibility})).status_code
+        )
 
     async def scene(site: Any) -> None:
         assert await menu_of(site) == ALWAYS
@@ -101,7 +103,7 @@ def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
         "offer",
         "deal",
         "account",
-        *(pytest.param(each, marks=NEEDS_GIT) for each in ("repository", "private repository")),
+        *(pytest.param(kind, marks=NEEDS_GIT) for kind in ("repository", "private repository")),
     ],
 )
 def test_a_place_appears_once_the_owner_uses_it(visit: Play, writer: Any, use: str) -> None:

@@ -31,8 +31,8 @@ class Page:
         self.number += 1
         self._service.hub.notify("message")
 
-    async def poll(self, **asked: Any) -> httpx.Response:
-        return await self.http.post("/-/poll", json={"watches": ["number"], **asked})
+    async def poll(self, **fields: Any) -> httpx.Response:
+        return await self.http.post("/-/poll", json={"watches": ["number"], **fields})
 
     async def wait(self) -> asyncio.Task[httpx.Response]:
         """Start a poll that has the present result."""
@@ -53,7 +53,7 @@ async def page(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
 
 async def test_a_stream_greets_and_takes_its_watches_from_a_body(page: Page) -> None:
     async with page.http.stream("GET", "/live?stream=a") as stream:
-        lines = (each async for each in stream.aiter_lines() if each)
+        lines = (line async for line in stream.aiter_lines() if line)
         assert [await anext(lines), await anext(lines)] == ["event: ping", "data:"]
         watches = [f"web.files?of={'A' * 100_000}", "number"]
         assert (await page.http.post("/live?stream=a", json={"watches": watches})).is_success
@@ -66,7 +66,7 @@ async def test_a_poll_waits_for_another_result(page: Page, until: Any) -> None:
     await until(lambda: page.live._streams)
     page.change()
     response = await waiting
-    assert [(each["watch"], each["answer"]) for each in response.json()] == [("number", 2)]
+    assert [(update["watch"], update["answer"]) for update in response.json()] == [("number", 2)]
     assert int(response.headers["content-length"]) == len(response.content)
     assert not page.live._streams
 

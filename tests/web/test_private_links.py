@@ -88,15 +88,18 @@ def test_the_permission_runs_out(visit: Visit, monkeypatch: pytest.MonkeyPatch) 
 def test_a_form_asks_and_loses_nothing(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         form = {"text": TEXT, "act": "publish", "once": "a"}
-        asked = await site.post("/write", form)
-        assert (asked.status_code, "Publish with the link" in asked.text) == (403, True)
-        held = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', asked.text)
+        confirmation = await site.post("/write", form)
+        assert (confirmation.status_code, "Publish with the link" in confirmation.text) == (
+            403,
+            True,
+        )
+        held = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', confirmation.text)
         assert {name: unescape(value) for name, value in held} == form
         again = await site.post("/write", {**form, "private-link": "change"})
         assert f"{TEXT}</textarea>" in unescape(again.text)
         assert site.own_messages() == []
         await site.post("/write", {**form, "private-link": "publish"})
-        assert [each["text"] for each in site.own_messages()] == [TEXT]
+        assert [content["text"] for content in site.own_messages()] == [TEXT]
 
     visit(scene)
 

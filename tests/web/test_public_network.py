@@ -24,14 +24,14 @@ FILES = {"files": ("key.txt", b"under the mat")}
 
 
 def readable(site: Any) -> list[Any]:
-    return [each for each in site.own_messages() if isinstance(each, dict)]
+    return [content for content in site.own_messages() if isinstance(content, dict)]
 
 
-async def answer(site: Any, question: Any, word: str) -> Any:
+async def answer(site: Any, question: Any, choice: str) -> Any:
     """Press a button of the question."""
     ((path, form),) = re.findall(r'(?s)id="consent"[^>]*action="(.*?)"(.*?)</form>', question.text)
     fields = re.findall(r'(?s)type="hidden" name="(.*?)" value="(.*?)"', form)
-    return await site.post(path, {k: html.unescape(v) for k, v in fields} | {"in-public": word})
+    return await site.post(path, {k: html.unescape(v) for k, v in fields} | {"in-public": choice})
 
 
 async def is_on_with_only_the_feed(site: Any) -> Any:
@@ -67,7 +67,7 @@ def test_a_founder_stays_private(visit: Any) -> None:
         held = (await answer(site, question, "yes")).headers["location"]
         await site.post(held, {"act": "now"})
         await site.call("publish", {"type": "post", "text": "By a command"})
-        assert [each["text"] for each in readable(site)] == [AWAY, "By a command"]
+        assert [content["text"] for content in readable(site)] == [AWAY, "By a command"]
         assert not await is_on_with_only_the_feed(site)
 
         stale = await site.post("/write", {"text": "Asked in another tab"})
@@ -90,7 +90,7 @@ def test_the_name_precedes_the_first_public_message(visit: Any, writer: Any) -> 
         await site.post(SWITCH, {"on": "no"})
         await site.post(f"/people/{segment_of(writer(1).id)}/relate", {"act": "block"})
         assert site.service.context.relation(writer(1).id) == -1
-        assert [each.get("name") for each in readable(site)] == ["Ana", None]
+        assert [content.get("name") for content in readable(site)] == ["Ana", None]
 
     visit(scene)
 
@@ -118,14 +118,14 @@ def test_work_that_a_form_starts(visit: Any, writer: Any) -> None:
                 FriendLinks.of(service).add(bytes(32), "link", "", 7),
                 return_exceptions=True,
             )
-        assert {type(each) for each in await later} == {NoConsentError}
+        assert {type(outcome) for outcome in await later} == {NoConsentError}
         assert site.own_messages() == []
 
         # A link that was agreed to is used over a connection that another form has dialled.
         link = await FriendLinks.of(service).add(bytes(32), "link", "", 7)
         with sent_form(SentForm(service.store)):
             await FriendLinks.of(service).use(link.id, writer(1).id)
-        assert [each["contact"] for each in readable(site)] == [writer(1).id]
+        assert [content["contact"] for content in readable(site)] == [writer(1).id]
 
     visit(scene)
 
@@ -182,8 +182,8 @@ def test_commands_name_the_switch_on_a_terminal(
     capfd: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def check(*words: str) -> str:
-        assert run(["--home", str(tmp_path / "site"), *words]) == 0
+    def check(*arguments: str) -> str:
+        assert run(["--home", str(tmp_path / "site"), *arguments]) == 0
         output, errors = capfd.readouterr()
         assert ("“Public network”" in errors) == is_named
         return output.strip()

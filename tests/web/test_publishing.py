@@ -77,23 +77,23 @@ def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
     async def copied(site: Any) -> None:
         await decide(site, "this data folder is a copy", "This is the only copy")
         store = site.service.store
-        (mine,) = await site.service.publish([{"type": "post", "text": "mine"}])
+        (own_post,) = await site.service.publish([{"type": "post", "text": "mine"}])
         rival = site.service.format.create(
-            b'{"type":"post"}', site.service.keyring.identity, FeedState(1, mine.previous), 1.0
+            b'{"type":"post"}', site.service.keyring.identity, FeedState(1, own_post.previous), 1.0
         )
         await asyncio.wrap_future(store.ingest([rival]))
         await decide(site, "your messages have split", "continue this branch")
         assert (await site.service.publish([{"type": "post", "text": "mine"}]))[
             0
-        ].previous == mine.key
+        ].previous == own_post.key
 
-    async def decide(site: Any, told: str, sentence: str) -> None:
+    async def decide(site: Any, notice: str, sentence: str) -> None:
         for path in ("/people", "/settings", "/publishing"):
-            assert told in (await site.get(path)).text
+            assert notice in (await site.get(path)).text
         assert (await site.get("/-/health")).json() == {"status": "paused"}
         assert (await site.post("/publishing", {"words": "yes"})).status_code == 400
         await site.post("/publishing", {"words": sentence})
-        assert told not in (await site.get("/settings")).text
+        assert notice not in (await site.get("/settings")).text
 
     visit(original)
     shutil.copytree((tmp_path / "site").rename(tmp_path / "old"), tmp_path / "site")
@@ -105,11 +105,13 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
 ) -> None:
     async def says(site: Any, state: str, *sentences: str) -> None:
         client: Any = OfflineClient(site.service)
-        found = (await client.call("status"))["publishing"]
-        assert (found["state"], found["words"]) == (state, " ".join(sentences))
-        assert found["words"] in [each["words"] for each in await client.call("lichen.doctor")]
+        publishing = (await client.call("status"))["publishing"]
+        assert (publishing["state"], publishing["words"]) == (state, " ".join(sentences))
+        assert publishing["words"] in [
+            finding["words"] for finding in await client.call("lichen.doctor")
+        ]
         welcome, home = (await site.get("/welcome")).text, await site.get("/")
-        assert all(each in welcome for each in sentences)
+        assert all(sentence in welcome for sentence in sentences)
         assert "Close a question · A bench?" in await told_on_home(site)
         assert ("A secret" in home.text, home.headers["cache-control"]) == (True, "no-store")
         page = await site.get("/publishing")

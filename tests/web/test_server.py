@@ -140,7 +140,7 @@ def test_only_its_own_session_changes_the_watches_of_a_stream(serve: Any) -> Non
             await own.get(server.open_link().url)
             path = "/live?stream=a&watch=web.state"
             async with own.stream("GET", path) as line:
-                events = (each async for each in line.aiter_lines() if each)
+                events = (text async for text in line.aiter_lines() if text)
                 assert "web.state" in await anext(events)
                 refused = f"{path}&watch=web.folding"
                 assert (await other.post(refused)).status_code == 401

@@ -8,8 +8,8 @@ def test_text_files_are_compressed_for_browsers_that_accept_it(visit: Any) -> No
     async def scene(site: Any) -> None:
         folder = re.findall(r"/static/\w+", (await site.get("/settings")).text)[0]
         plain, refused, packed = [
-            await site.get(f"{folder}/lichen.css", {"accept-encoding": each})
-            for each in ("identity", "br, gzip;q=0", "gzip;q=0.5, br")
+            await site.get(f"{folder}/lichen.css", {"accept-encoding": encodings})
+            for encodings in ("identity", "br, gzip;q=0", "gzip;q=0.5, br")
         ]
         assert plain.content == refused.content == packed.content
         assert "content-encoding" not in {*plain.headers, *refused.headers}

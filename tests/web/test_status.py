@@ -43,8 +43,8 @@ def test_views_have_plain_names(visit: Play) -> None:
     async def scene(site: Any) -> None:
         for language, titles in TITLES.items():
             page = (await site.get("/status", {"accept-language": language})).text
-            shown = page.partition('id="views"')[2].partition("</section>")[0]
-            assert set(re.findall("<dt>(.*?)</dt>", shown)) == titles, language
+            section = page.partition('id="views"')[2].partition("</section>")[0]
+            assert set(re.findall("<dt>(.*?)</dt>", section)) == titles, language
 
     visit(scene)
 
@@ -65,8 +65,10 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_block
         assert "They may have a faulty disk or program" in page
         assert f'<a class="name" href="/people/{segment_of(forger.id)}"><bdi>Crooked Carl' in page
         assert (await site.call("status"))["distrustedPeers"] == [forger.id]
-        (found,) = (each for each in await site.call("lichen.doctor") if each["check"] == "trust")
-        assert found["feeds"] == [forger.id]
+        (finding,) = (
+            finding for finding in await site.call("lichen.doctor") if finding["check"] == "trust"
+        )
+        assert finding["feeds"] == [forger.id]
         assert (await site.post("/status/trust", {"peer": forger.id})).status_code == 303
         assert "Trust" not in (await site.get("/status")).text
         refused = await site.post("/status/trust", {"peer": forger.id})

@@ -25,21 +25,21 @@ async def test_forms_wait_in_order_and_no_member_takes_it_all() -> None:
                 began.append(member)
                 await asyncio.Event().wait()
 
-    tasks = [asyncio.create_task(upload(each)) for each in ("bea", "bea", "cy", "dan", "eve")]
+    tasks = [asyncio.create_task(upload(member)) for member in ("bea", "bea", "cy", "dan", "eve")]
     await settle()
     assert began == ["bea", "cy"]
     tasks[3].cancel()
     tasks[0].cancel()
     await settle()
     assert began == ["bea", "cy", "eve"]
-    for each in tasks:
-        each.cancel()
+    for task in tasks:
+        task.cancel()
     await asyncio.wait(tasks)
 
 
 def test_the_oldest_files_that_await_a_reply_make_room() -> None:
     budget = UploadBudget()
-    kept = [["first"], ["second"], ["third"]]
-    for each in kept:
-        budget.keep(limits.UPLOADS_KEPT_BYTES_MAX // 2, each.clear)
-    assert kept == [[], ["second"], ["third"]]
+    uploads = [["first"], ["second"], ["third"]]
+    for files in uploads:
+        budget.keep(limits.UPLOADS_KEPT_BYTES_MAX // 2, files.clear)
+    assert uploads == [[], ["second"], ["third"]]

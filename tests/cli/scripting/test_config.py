@@ -121,7 +121,7 @@ def test_the_list_hides_secrets(lichen: Lichen, home: Path) -> None:
 
 def test_every_setting_is_documented() -> None:
     page = (Path(__file__).parents[3] / "docs" / "reference" / "settings.md").read_text("utf-8")
-    assert not [each.name for each in settings.START if f"| `{each.name}` |" not in page]
+    assert not [setting.name for setting in settings.START if f"| `{setting.name}` |" not in page]
 
 
 def test_quiet_keeps_results_and_the_reason_of_a_failure(lichen: Lichen, client: Any) -> None:

@@ -19,7 +19,7 @@ NAME = "Ann's $(echo shop)"
 def offered(lichen: Lichen, line: str) -> list[str]:
     ended = lichen("completion", "fish", f"--line=lichen {line}", "--json")
     assert ended.code == Exit.DONE
-    return [each["word"] for each in ended.lines]
+    return [completion["word"] for completion in ended.lines]
 
 
 @pytest.mark.parametrize(
@@ -74,8 +74,8 @@ def test_every_command_has_a_page_with_its_options(lichen: Lichen, tmp_path: Pat
     assert {"lichen", "lichen-git", "lichen-git-pr-merge", "git-remote-ssb"} <= pages.keys()
     for name, page in pages.items():
         assert ("--quiet" in page) == (".SH EXIT STATUS" in page), name
-        named = {line.split()[1] for line in page.splitlines() if line.startswith(".BR")}
-        assert named <= {*pages, "git"}
+        references = {line.split()[1] for line in page.splitlines() if line.startswith(".BR")}
+        assert references <= {*pages, "git"}
     assert "lichen log --follow --type post\n" in pages["lichen-log"]
     assert lichen("man", "log").out == (tmp_path / "lichen-log.1").read_text()
     assert lichen("man", "weather").code == Exit.USAGE

@@ -56,9 +56,9 @@ def test_posts_are_listed_from_a_time_on(
         earlier.setattr(time, "time", lambda: real() - 3 * 86_400)
         assert lichen("post", "moss old").code == 0
     lichen("publish", stdin=json.dumps(posts).encode())
-    for words in (["log"], ["home"], ["search", "moss"]):
-        text = lichen(*words, "--since", "2d").out
-        assert (text.count("moss"), text.count("moss new")) == (3, 3), words
+    for command in (["log"], ["home"], ["search", "moss"]):
+        text = lichen(*command, "--since", "2d").out
+        assert (text.count("moss"), text.count("moss new")) == (3, 3), command
     for name in ("log", "home"):
         first = lichen(name, "--since", "4d", "--limit", "3")
         before = first.err.split("--before ")[1].split()[0]
@@ -72,8 +72,8 @@ def test_old_entries_that_came_last_hide_no_new_ones(lichen: Lichen, client: Any
         to_builtins(LoggedPush(f"%{no}", None, "@", 1000 * NOW_S - (no > 3), no, {}, [], 0))
         for no in range(500, 0, -1)
     ]
-    client.answers["git.log"] = lambda asked: [
-        each for each in pushes if each["receivedNo"] < (asked["before"] or 501)
-    ][: asked["limit"]]
+    client.answers["git.log"] = lambda options: [
+        push for push in pushes if push["receivedNo"] < (options["before"] or 501)
+    ][: options["limit"]]
     ended = lichen("git", "log", "--all", "--since", str(NOW_S), "--limit", "2", "--json")
-    assert [each["receivedNo"] for each in ended.lines] == [3, 2]
+    assert [push["receivedNo"] for push in ended.lines] == [3, 2]

@@ -39,12 +39,12 @@ class Phone:
         if entered.status_code != 303:
             assert "wrong, too old or already used" in entered.text
             return None
-        found = re.search(r'id="number"[^>]*>(\d+)<', (await self.get("/pair")).text)
-        assert found is not None
-        return found[1]
+        match = re.search(r'id="number"[^>]*>(\d+)<', (await self.get("/pair")).text)
+        assert match is not None
+        return match[1]
 
     async def is_paired(self) -> bool:
-        """Return whether it gets the owner's pages."""
+        """Return whether this phone gets the owner's pages."""
         return (await self.get("/people")).status_code == 200
 
 

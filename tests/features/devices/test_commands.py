@@ -58,15 +58,15 @@ def test_a_terminal_asks_before_it_pairs(tmp_path: Path) -> None:
         with started(home, "devices", "pair", terminal=terminal) as pairing:
             assert pairing.stdout is not None
             warning = read_terminal(keyboard, "Waiting for the device")
-            shown = read_until(pairing, "Code")
-            assert "▀" in shown
+            screen = read_until(pairing, "Code")
+            assert "▀" in screen
             assert "will warn" in warning
-            origin = re.findall(r"Address +(\S+)", shown)[0]
-            code = shown.split()[-1]
+            origin = re.findall(r"Address +(\S+)", screen)[0]
+            code = screen.split()[-1]
             number = enter(phone, origin, code, "Pocket\x1b[2J")
-            asked = read_terminal(keyboard, "[y/N]")
-            assert number in asked
-            assert "\x1b[2J" not in asked
+            prompt = read_terminal(keyboard, "[y/N]")
+            assert number in prompt
+            assert "\x1b[2J" not in prompt
             os.write(keyboard, b"y\n")
             assert pairing.wait() == 0
         assert phone.get(f"{origin}/people").status_code == 200

@@ -26,16 +26,16 @@ def at(host: str, feed: Any, port: int = 8008) -> PeerAddress:
 @pytest.fixture
 def used(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
     """Record the invites that would be used, so that nothing is dialled."""
-    found: list[Any] = []
+    invites: list[Any] = []
 
     async def record(service: Any, invite: Any, *_short: Any, **_options: Any) -> Joined:
-        found.append(invite)
+        invites.append(invite)
         return Joined("peer", service.keyring.id)
 
     monkeypatch.setattr(join, "join", record)
     monkeypatch.setattr(join, "befriend", record)
     monkeypatch.setattr(device_invites, "interface_addresses", lambda: {OWN_HOST})
-    return found
+    return invites
 
 
 async def paste(browser: Any, text: str) -> Any:

@@ -74,8 +74,8 @@ def test_own_files_are_checked_and_reloaded(
 
     def issue(days: int) -> None:
         until = datetime.now(UTC) + timedelta(days=days)
-        made = authority.issue_cert("anna.example.org", not_after=until)
-        made.private_key_and_cert_chain_pem.write_to_path(file)
+        certificate = authority.issue_cert("anna.example.org", not_after=until)
+        certificate.private_key_and_cert_chain_pem.write_to_path(file)
 
     async def scene(site: Any) -> None:
         phone = await phones.paired(site)

@@ -154,7 +154,7 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(visit: Any, phones: An
     async def scene(site: Any) -> None:
         await site.post("/welcome/name", {"name": NAME})
         phone = await phones.paired(site)
-        closed = re.compile("|".join(re.sub(r"\{[^}]*\}", "[^/]+", each) for each in CLOSED))
+        closed = re.compile("|".join(re.sub(r"\{[^}]*\}", "[^/]+", route) for route in CLOSED))
         async with phone.client() as client:
             for method, path, declared in routes_of(site):
                 if method == "GET" and declared != "/live" and not path.endswith(".json"):
@@ -162,7 +162,7 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(visit: Any, phones: An
                     offered = [f"GET {to}" for to in re.findall(r'href="([^"?#]*)', page)]
                     forms = re.findall(r'method="post" action="([^"?#]*)', page)
                     offered += [f"POST {to}" for to in forms]
-                    assert [each for each in offered if closed.fullmatch(each)] == [], path
+                    assert [link for link in offered if closed.fullmatch(link)] == [], path
                     assert "this computer" not in page.lower(), path
 
     visit(scene)
@@ -200,7 +200,7 @@ def test_a_device_cannot_watch_the_pairing(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
         phone, path = await phones.paired(site), "/live?stream=a&watch=web.devices&watch=web.state"
         async with phone.client() as client, client.stream("GET", path) as live:
-            events = (each async for each in live.aiter_lines() if each)
+            events = (line async for line in live.aiter_lines() if line)
             assert "web.state" in await anext(events)
             assert (await site.post(path, {})).status_code == 404, "another session"
             await client.post(f"{path}&watch=web.publishing", headers={"origin": phone.origin})

@@ -28,8 +28,11 @@ def test_pairing_on_the_page_of_the_computer(visit: Any, phones: Any) -> None:
         assert not (await site.call("web.deviceStatus"))["isOpen"], "it is off by default"
         assert not site.service.devices.folder.exists()
         phone, pairing = await phones.begin(site)
-        shown, status = (await site.get(PAGE)).text, await site.call("web.deviceStatus")
-        assert all(each in shown for each in (pairing["code"], status["fingerprint"], "will warn"))
+        page_text, status = (await site.get(PAGE)).text, await site.call("web.deviceStatus")
+        assert all(
+            fragment in page_text
+            for fragment in (pairing["code"], status["fingerprint"], "will warn")
+        )
         assert (await site.get(f"{PAGE}/code.svg")).text.startswith("<svg")
         assert pairing["code"] not in (await site.get(f"{PAGE}.json")).text
 
@@ -49,8 +52,8 @@ def test_pairing_on_the_page_of_the_computer(visit: Any, phones: Any) -> None:
         assert {"HttpOnly", "Secure", "SameSite=strict", "Path=/"} <= {*cookie.split("; ")}
         secret = cookie.partition("=")[2].partition(";")[0]
         stored = [*site.service.devices.folder.iterdir()]
-        assert not any(secret in f"{each}{each.read_text()}" for each in stored)
-        assert {has_mode(each, 0o600) for each in stored} == {True}
+        assert not any(secret in f"{file}{file.read_text()}" for file in stored)
+        assert {has_mode(file, 0o600) for file in stored} == {True}
 
     visit(scene)
 
@@ -125,11 +128,11 @@ def test_hostile_names_stay_one_line_of_text(visit: Any, phones: Any) -> None:
         names = ("<img src=x onerror=alert(1)>", "a\u202eb\x1b[2J\nc\0", "../" * 200, " \u200b")
         for name in names:
             phone = await phones.paired(site, name)
-        listed = [each["name"] for each in await site.call("lichen.devices")]
+        listed = [device["name"] for device in await site.call("lichen.devices")]
         assert listed == [names[0], "ab[2J c", f"{names[2][:59]}…", "Phone"]
-        shown = (await site.get(PAGE)).text
-        assert "<img src=x" not in shown
-        assert html.escape(names[0]) in shown
+        page_text = (await site.get(PAGE)).text
+        assert "<img src=x" not in page_text
+        assert html.escape(names[0]) in page_text
         assert (await phone.get("/settings/data")).status_code == 403, "it is still a device"
 
     visit(scene)
@@ -137,7 +140,7 @@ def test_hostile_names_stay_one_line_of_text(visit: Any, phones: Any) -> None:
 
 def test_revoking_ends_open_pages_of_that_device_only(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
-        lost, kept = await phones.paired(site, "Twin"), await phones.paired(site, "Twin")
+        lost, remaining = await phones.paired(site, "Twin"), await phones.paired(site, "Twin")
         with pytest.raises(ApiError, match="Several devices"):
             await site.call("lichen.revokeDevice", "twin")
         first, _ = await site.call("lichen.devices")
@@ -147,8 +150,8 @@ def test_revoking_ends_open_pages_of_that_device_only(visit: Any, phones: Any) -
             await site.post(PAGE, {"act": "revoke", "device": first["id"]})
             async with asyncio.timeout(limits.PING_S / 2):  # not at the next keep-alive
                 assert not any([line async for line in lines])
-        assert (await lost.is_paired(), await kept.is_paired()) == (False, True)
-        await kept.post("/leave", {})
+        assert (await lost.is_paired(), await remaining.is_paired()) == (False, True)
+        await remaining.post("/leave", {})
         assert await site.call("lichen.devices") == []
 
     visit(scene)

@@ -24,8 +24,8 @@ def current_values(html: str, field: str) -> list[str]:
 
 def questions_in(html: str) -> set[str]:
     """Return ``FIELD=VALUE`` for the buttons that appear only after a question is opened."""
-    found = re.findall(r'(?s)<details class="option-question">.*?name="(\w+)" value="(\w*)"', html)
-    return {f"{field}={value}" for field, value in found}
+    pairs = re.findall(r'(?s)<details class="option-question">.*?name="(\w+)" value="(\w*)"', html)
+    return {f"{field}={value}" for field, value in pairs}
 
 
 @pytest.mark.parametrize("is_public", [True, False])

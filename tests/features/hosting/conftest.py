@@ -21,9 +21,9 @@ async def street(open_peer: Any, until: Any, tmp_path: Path) -> AsyncIterator[St
 @pytest.fixture
 def networks(monkeypatch: pytest.MonkeyPatch) -> list[LocalNetwork]:
     """Return the networks that the computer seems to be on. A test can change the list."""
-    found = [LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
-    monkeypatch.setattr("lichen.features.hosting.networks.find_networks", lambda: found)
-    return found
+    networks = [LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
+    monkeypatch.setattr("lichen.features.hosting.networks.find_networks", lambda: networks)
+    return networks
 
 
 @pytest.fixture
@@ -45,7 +45,9 @@ def saved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SavedHost:
 def at(lichen: Any) -> Any:
     """Return a function that runs a command in a data folder, and types an identity's words."""
 
-    def run(home: Path, *words: object, key: Identity = ANA) -> Any:
-        return lichen("--home", str(home), *map(str, words), stdin=" ".join(words_of(key)).encode())
+    def run(home: Path, *arguments: object, key: Identity = ANA) -> Any:
+        return lichen(
+            "--home", str(home), *map(str, arguments), stdin=" ".join(words_of(key)).encode()
+        )
 
     return run

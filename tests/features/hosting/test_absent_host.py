@@ -23,8 +23,8 @@ async def call_as(phone: Phone, method: str, **members: Any) -> Any:
     return await OfflineClient(phone.service).call(method, members)
 
 
-async def run(lichen: Any, street: Street, *words: str) -> Any:
-    return await asyncio.to_thread(lichen, "--home", str(street.service.home.directory), *words)
+async def run(lichen: Any, street: Street, *arguments: str) -> Any:
+    return await asyncio.to_thread(lichen, "--home", str(street.service.home.directory), *arguments)
 
 
 async def has_steward(street: Street, phone: Phone) -> bool:
@@ -70,9 +70,9 @@ async def test_the_poster_outlasts_a_new_identity(
 ) -> None:
     async with open_street(open_peer, until, tmp_path) as old:
         bea = await old.join("Bea")
-        for words in (["--dry-run"], ["--json"]):
-            asked = await run(lichen, old, "identity", "move", *words)
-            assert "wait, work again" in asked.out + asked.err
+        for flags in (["--dry-run"], ["--json"]):
+            ended = await run(lichen, old, "identity", "move", *flags)
+            assert "wait, work again" in ended.out + ended.err
         async with own_browser(old.service) as browser:
             assert "stay signed in" in text_of(await browser.get("/recovery/move"))
         preview = await old.ask(PreviewMove())
@@ -95,7 +95,7 @@ async def test_the_poster_outlasts_a_new_identity(
 
         async def waits() -> bool:
             applicants = (await call_as(bea, "circles.get", circle=new.circle))["applicants"]
-            return [each["mayReplace"] for each in applicants] == [keys["old"]]
+            return [applicant["mayReplace"] for applicant in applicants] == [keys["old"]]
 
         await until(waits)
         await call_as(bea, "circles.replace", circle=new.circle, **keys)

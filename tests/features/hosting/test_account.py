@@ -36,7 +36,7 @@ async def test_wrong_forms_change_nothing(street: Street) -> None:
     member = bea.member
     for form in {}, {"sure": "on"}, {"sure": street.service.keyring.id}:
         assert "Tick the box" in await bea.sends("/account/move-out", **form)
-    await bea.sends("/account/words/check", **{f"word-{place}": "x" for place in (1, 2, 3)})
+    await bea.sends("/account/words/check", **{f"word-{position}": "x" for position in (1, 2, 3)})
     assert not member.record.has_words
     await bea.sends("/account", end=member.sessions.all()[0].id)
     assert len(member.sessions.all()) == 1, "only the page that warns signs this browser out"
@@ -68,20 +68,20 @@ async def test_a_member_cannot_manage_the_computer(street: Street) -> None:
     bea = await street.join("Bea")
     assert (await bea.http.get("/storage")).status_code == 404
     assert (await bea.http.post("/moderation", data={"act": "compact"})).status_code == 403
-    assert [each.name for each in bea.service.features if each.commands or each.parts] == [
-        "invites"
-    ]
+    assert [
+        feature.name for feature in bea.service.features if feature.commands or feature.parts
+    ] == ["invites"]
 
 
 async def test_a_member_has_all_views_of_an_ordinary_peer(street: Street) -> None:
     bea = await street.join("Bea")
-    features = [each for each in street.service.features if each.private_views]
-    views = {each.name for each in bea.service.store.views.progress()}
-    assert {view.name for each in features for view in each.private_views} <= views
+    features = [feature for feature in street.service.features if feature.private_views]
+    views = {view.name for view in bea.service.store.views.progress()}
+    assert {view.name for feature in features for view in feature.private_views} <= views
     assert await share_items(bea.service.peer_for("activity"), 0) == []
 
 
 def test_an_installed_app_with_a_built_in_name_is_not_served() -> None:
-    (market,) = (each for each in all_apps() if each.name == "market")
+    (market,) = (app for app in all_apps() if app.name == "market")
     host: Any = SimpleNamespace(apps=[replace(market, package="installed"), market])
     assert member_apps(host) == [market]

@@ -103,9 +103,9 @@ async def test_from_the_wifi_only_in_time(
     assert "ask Ana for a sign-in link" in await bea.sends(action, **form)
     assert "Continue as Bea" in await bea.reads(wifi.link), "she must not join a second time"
     async with wifi.browser() as browser:
-        told = await told_on_home(browser)
-        assert "phones work only on this Wi-Fi" in told
-        assert LEADS_NOWHERE not in told, "she is using that address"
+        notices = await told_on_home(browser)
+        assert "phones work only on this Wi-Fi" in notices
+        assert LEADS_NOWHERE not in notices, "she is using that address"
         closing = {"act": "close", "address": wifi.origin, "sure": "on"}
         await browser.post(paths.HOSTING, data=closing)
         with pytest.raises(httpx.TransportError):
@@ -143,7 +143,7 @@ async def test_from_a_former_name(street: Street, address: SiteAddress, tmp_path
     await tablet.reads("/wait")
     assert "Continue as Bea" in await go_over(tablet)
     assert "Cy" in await tablet.reads("/wait")
-    assert not any(each.needs_address for each in await street.ask(api.ListMembers()))
+    assert not any(member.needs_address for member in await street.ask(api.ListMembers()))
     assert await status_with(newcomer, public, old) == 401, "the name may change hands"
     await tablet.sends("/switch", member=bea.folder.name)
     assert len((await tablet.words()).split()) == 24
@@ -152,7 +152,7 @@ async def test_from_a_former_name(street: Street, address: SiteAddress, tmp_path
     assert str(tablet.page.url) == f"{public}/circles"
 
     assert await street.move_to(before) == street.origin
-    assert [each.origin for each in (await street.ask(api.GetHosting())).former] == [public]
+    assert [address.origin for address in (await street.ask(api.GetHosting())).former] == [public]
     await tablet.reads("/circles")
     await street.ask(api.CloseAddress("Street.test"))
     await street.restart()

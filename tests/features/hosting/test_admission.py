@@ -41,7 +41,7 @@ async def move_here(street: Street, link: str, identity: Identity) -> str:
 
 
 async def names(street: Street) -> list[str]:
-    return [each.name for each in await street.ask(api.ListMembers())]
+    return [member.name for member in await street.ask(api.ListMembers())]
 
 
 def skip_days(days: float, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -77,7 +77,7 @@ async def test_forms_of_strangers_are_counted(
     monkeypatch.setattr(limits, "ATTEMPTS_MAX", 2)
     phone = await street.phone()
     pages = [await phone.http.post("/sign-in", data={"words": "guess"}) for _ in range(3)]
-    assert [each.status_code for each in pages] == [400, 400, 429]
+    assert [page.status_code for page in pages] == [400, 400, 429]
 
 
 def test_attempts_are_counted_by_network_and_period(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -89,8 +89,8 @@ def test_attempts_are_counted_by_network_and_period(monkeypatch: pytest.MonkeyPa
     assert not attempts.allows("2001:db8::2", limits.ATTEMPTS_S - 1)
     assert attempts.allows("2001:db8:1::1", limits.ATTEMPTS_S - 1)
     assert attempts.allows("2001:db8::2", limits.ATTEMPTS_S)
-    for each in "192.0.2.1", "192.0.2.2":
-        attempts.count(each)
+    for address in "192.0.2.1", "192.0.2.2":
+        attempts.count(address)
     assert attempts.allows("192.0.2.1", limits.ATTEMPTS_S), "a full table is emptied"
 
 
@@ -102,8 +102,8 @@ async def test_links_need_their_token_and_end(
     await street.ask(api.SignInMember("Bea"))
     replaced = (await street.ask(api.InviteMember("Dan"))).link
     link = (await street.ask(api.InviteMember("Dan"))).link
-    for each in f"/sign-in/{'0' * 32}", f"/move-here/{'0' * 32}", replaced:
-        assert "does not work" in await phone.reads(each), each
+    for dead_link in f"/sign-in/{'0' * 32}", f"/move-here/{'0' * 32}", replaced:
+        assert "does not work" in await phone.reads(dead_link), dead_link
     assert "I have done that" in await phone.reads(link)
     skip_days(8, monkeypatch)
     assert "does not work" in await phone.reads(link)
@@ -147,11 +147,11 @@ async def test_one_request_waits_at_a_time_and_fetches_no_feed(
     other = (await street.call("poster.make", "Choir"))["host_link"]
     assert "Wait until your other request" in await bea.sends(other, name="Bea")
 
-    told: list[object] = []
+    delivered: list[object] = []
     deliver = Shell.deliver
-    monkeypatch.setattr(Shell, "deliver", lambda *given: (told.append(given[1]), deliver(*given)))
+    monkeypatch.setattr(Shell, "deliver", lambda *args: (delivered.append(args[1]), deliver(*args)))
     await street.host.check()
-    (change, *_) = (each for each in told if isinstance(each, HostingChanged))
+    (change, *_) = (event for event in delivered if isinstance(event, HostingChanged))
     assert bea.member.record.feed not in change.peers
 
 
@@ -200,11 +200,11 @@ async def test_a_key_gets_no_second_folder(street: Street) -> None:
     bea = await street.join("Bea")
     identity = bea.member.identity()
     link = (await street.ask(api.InviteMember("Beate"))).link
-    for each in identity, street.service.keyring.identity:
-        assert "already in use" in await move_here(street, link, each)
+    for used_identity in identity, street.service.keyring.identity:
+        assert "already in use" in await move_here(street, link, used_identity)
     await bea.move_out()
     await move_here(street, link, identity)
-    assert [each.state for each in await street.ask(api.ListMembers())] == ["unconfirmed"]
+    assert [member.state for member in await street.ask(api.ListMembers())] == ["unconfirmed"]
 
 
 async def test_the_notice_of_the_end_closes_every_way_in(street: Street) -> None:

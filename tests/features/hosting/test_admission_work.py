@@ -29,11 +29,11 @@ async def test_a_member_reads_the_minutes_once_for_all_apps_and_duties(street: S
     peer = service.peer_for("circles")
 
     def has_requests(count: int) -> bool:
-        return [len(each.first_asked) for each in peer.circles.joined()] == [count]
+        return [len(circle.first_asked) for circle in peer.circles.joined()] == [count]
 
     def copies() -> int:
-        found = [service.peer_for(app.name).circles.get(street.circle) for app in service.apps]
-        return len({*map(id, found)})
+        circles = [service.peer_for(app.name).circles.get(street.circle) for app in service.apps]
+        return len({*map(id, circles)})
 
     for count, name in (2, "Cy"), (3, "Dee"):
         await street.join(name)

@@ -76,7 +76,7 @@ async def test_only_a_visit_through_funnel_moves_phones(
 
     assert "The address works" in text_of(await proxy.get(paths.PROOF, headers=OUTSIDE))
     assert (await poster_link(wifi)).startswith(f"https://{NAME}/join/")
-    assert all(each.needs_address for each in await wifi.ask(api.ListMembers()))
+    assert all(member.needs_address for member in await wifi.ask(api.ListMembers()))
     for phone in bea, cy:
         await phone.reads("/")
         assert re.search(r'name="tickets" value="[^"]', phone.page.text)
@@ -97,7 +97,9 @@ async def test_a_mistyped_name_does_not_take_the_place_of_a_working_one(
     for name in "mistyped.tail1234.ts.net", NAME:
         await street.ask(behind_proxy(name))
         assert await poster_link(street) == street.link
-    assert [each.origin for each in (await street.ask(api.GetHosting())).former] == [street.origin]
+    assert [address.origin for address in (await street.ask(api.GetHosting())).former] == [
+        street.origin
+    ]
     await proxy.get("/", headers=OUTSIDE)
     assert (await poster_link(street)).startswith(f"https://{NAME}/join/")
 
@@ -135,4 +137,4 @@ async def test_a_proxy_may_connect_once_for_each_picture(street: Street) -> None
             for _reader, writer in links:
                 writer.write(request.encode())
             heads = [await reader.readuntil(b"\r\n\r\n") for reader, _writer in links]
-            assert all(b"HTTP/1.1 200" in each for each in heads)
+            assert all(b"HTTP/1.1 200" in head for head in heads)

@@ -70,8 +70,8 @@ class Disk:
 
 def verdicts(service: Service) -> set[str]:
     """Return what ``doctor`` finds, apart from the warning that this street has no standby."""
-    found = (*backup_status.findings(service), *problems.findings(service))
-    return {each.verdict for each in found if "standby" not in str(each)}
+    findings = (*backup_status.findings(service), *problems.findings(service))
+    return {finding.verdict for finding in findings if "standby" not in str(finding)}
 
 
 async def test_every_report_says_that_the_disk_is_gone(street: Street, tmp_path: Path) -> None:
@@ -119,8 +119,8 @@ async def test_one_failure_notifies_once(
         nonlocal cursor
         await street.until(lambda: host.hub.alerts)
         words = peer.push.words(phone)
-        told, cursor = await news.news_after(peer, words, cursor, time.time())
-        return told and told.title
+        notification, cursor = await news.news_after(peer, words, cursor, time.time())
+        return notification and notification.title
 
     monkeypatch.setattr(Push, "send", send)
     phone = Subscription("address", "ana.room.test", "en")
@@ -194,4 +194,4 @@ async def test_an_absent_disk_is_normal_for_other_peers(open_peer: Any, tmp_path
         disk = Disk(ben, tmp_path)
         await disk.choose()
         await disk.pull()
-        assert [each.verdict for each in backup_status.findings(ben)] == ["ok"]
+        assert [finding.verdict for finding in backup_status.findings(ben)] == ["ok"]

@@ -47,7 +47,9 @@ def test_members_come_back_with_their_host(
     assert records.read_terms(saved.new) == Terms(members_max=7)
     assert (saved.new / SITE_FILE).read_text() == "address"
     assert (saved.new / SITE_FILE).with_name("former-1.json").read_text() == "former"
-    assert not any(records.read_record(each).sign_in for each in records.member_folders(saved.new))
+    assert not any(
+        records.read_record(folder).sign_in for folder in records.member_folders(saved.new)
+    )
 
 
 def test_the_pages_restore_members_and_warn_their_host(
@@ -55,7 +57,7 @@ def test_the_pages_restore_members_and_warn_their_host(
 ) -> None:
     async def warnings(site: Any) -> set[bool]:
         pages = [await site.get(f"/recovery/{name}") for name in ("words", "shares", "backups")]
-        return {"open every member" in each.text for each in pages}
+        return {"open every member" in page.text for page in pages}
 
     async def scene(site: Any) -> None:
         assert await warnings(site) == {False}
@@ -86,7 +88,7 @@ def test_commands_say_what_has_members_and_what_opens_them(saved: SavedHost, at:
 
 
 def test_own_words_open_a_members_backup_and_nothing_is_in_clear(saved: SavedHost, at: Any) -> None:
-    data = b"".join(each.read_bytes() for each in saved.stick.rglob("*.lichen"))
+    data = b"".join(file.read_bytes() for file in saved.stick.rglob("*.lichen"))
     assert not any(text in data for text in (b'"Bea"', BEA.id.encode(), b"members_max"))
     assert at(saved.new, "restore", saved.place_of(saved.bea), key=CEM).code == Exit.WRONG_KEY
     assert at(saved.new, "restore", saved.place_of(saved.bea), key=BEA).code == 0
@@ -194,16 +196,16 @@ async def test_only_a_deleted_member_loses_their_backups(saved: SavedHost) -> No
 
 @pytest.mark.anyio
 async def test_the_owners_files_outlast_a_deleted_member(saved: SavedHost) -> None:
-    place = saved.place_of(saved.cem)
-    (backup,) = find_backups(place)
-    copy = shutil.copytree(backup.path, place / "my copy")
-    (place / "MINE.txt").touch()
+    folder = saved.place_of(saved.cem)
+    (backup,) = find_backups(folder)
+    copy = shutil.copytree(backup.path, folder / "my copy")
+    (folder / "MINE.txt").touch()
     (backup.path / "MINE.txt").touch()
-    kept = {place / "MINE.txt", backup.path / "MINE.txt", *copy.iterdir()}
+    owners_files = {folder / "MINE.txt", backup.path / "MINE.txt", *copy.iterdir()}
     records.delete_folder(saved.cem)
     async with opened(saved.home) as host:
         assert await saved.back_up(host) is None
-    assert {each for each in place.rglob("*") if each.is_file()} == kept
+    assert {path for path in folder.rglob("*") if path.is_file()} == owners_files
     assert saved.restore() == {"Bea": ("active", 1)}
     assert saved.members is not None
     assert saved.members.lost == 0
@@ -269,9 +271,9 @@ async def test_a_new_identity_takes_over_the_members_backups(
 def test_a_killed_restore_can_be_repeated(saved: SavedHost) -> None:
     with kills(saved.new) as copies:
         saved.restore()
-    for each in copies:
-        list(comeback.restore_of(ANA, saved.stick, each).run())
-        assert restored(each) == BOTH
+    for copy in copies:
+        list(comeback.restore_of(ANA, saved.stick, copy).run())
+        assert restored(copy) == BOTH
 
 
 @pytest.mark.anyio
@@ -281,9 +283,9 @@ async def test_a_killed_handover_still_brings_the_members(saved: SavedHost) -> N
             pass
     with kills(saved.new) as copies:
         finish_handover(saved.new)
-    for each in copies:
-        finish_handover(each)
-        assert (restored(each), Home(each).is_host) == (BOTH, True)
+    for copy in copies:
+        finish_handover(copy)
+        assert (restored(copy), Home(copy).is_host) == (BOTH, True)
 
 
 @pytest.mark.anyio
@@ -293,8 +295,8 @@ async def test_a_killed_repair_keeps_that_a_member_has_left(saved: SavedHost) ->
     async with opened(saved.home) as host:
         with kills(saved.bea) as copies:
             restore_missing(host, saved.stick)
-        for each in copies:
+        for copy in copies:
             shutil.rmtree(saved.bea)
-            each.rename(saved.bea)
+            copy.rename(saved.bea)
             restore_missing(host, saved.stick)
             assert restored(saved.home) == {"Bea": ("left", 1)}

@@ -50,12 +50,12 @@ def impatient() -> Iterator[None]:
 async def rebuilding(view: str, *services: Service) -> AsyncIterator[None]:
     """Empty a view, and fold only its newest messages until the block ends."""
     with impatient(), patch.object(Order, "next", return_value=None):
-        for each in services:
-            await asyncio.wrap_future(each.store.rebuild([view]))
+        for service in services:
+            await asyncio.wrap_future(service.store.rebuild([view]))
         yield
-    for each in services:
-        await asyncio.wrap_future(each.store.wait_folded(view))
-        assert await each.context.catch_up.wait()
+    for service in services:
+        await asyncio.wrap_future(service.store.wait_folded(view))
+        assert await service.context.catch_up.wait()
 
 
 async def expect_explanations(street: Street) -> None:
@@ -79,7 +79,9 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
     expect = catch_up.CatchUp.expect
     absent = "@" + "A" * 43 + "=.ed25519"
     with (
-        patch.object(catch_up.CatchUp, "expect", lambda it, held: expect(it, {**held, absent: 99})),
+        patch.object(
+            catch_up.CatchUp, "expect", lambda self, held: expect(self, {**held, absent: 99})
+        ),
         patch.object(catch_up, "QUIET_S", 600),
         patch.object(host_limits, "FIRST_SYNC_S_MAX", 0),
     ):
@@ -113,7 +115,9 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
             with catch_up.waiting_briefly(), pytest.raises(NotYetError):
                 await bea.service.publish([{"type": "post", "recps": [peer.groups.all()[0].id]}])
             assert WAITING in await bea.sends("/questions/new", circle=street.circle, **form)
-            kept = dict(re.findall('type="hidden" name="(.*?)" value="([^"]*)"', bea.page.text))
+            hidden_fields = dict(
+                re.findall('type="hidden" name="(.*?)" value="([^"]*)"', bea.page.text)
+            )
             assert peer.log.received(peer.id) == signed
             await expect_explanations(street)
             assert not command.done()
@@ -122,7 +126,7 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
         assert "Paint" in text_of(await ana.get("/"))
     for item in items:
         assert (await bea.http.post(**item)).headers["outbox-result"] == "done"
-    await bea.sends("/questions/new", **kept)
+    await bea.sends("/questions/new", **hidden_fields)
     assert peer.log.received(peer.id) == signed + 3
 
 

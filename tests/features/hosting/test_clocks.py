@@ -42,13 +42,13 @@ class Clock:
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    made = Clock()
-    monkeypatch.setattr(time, "time", made.read)
+    clock = Clock()
+    monkeypatch.setattr(time, "time", clock.read)
     monkeypatch.setattr(app, "PAUSE_S", 0.02)
     monkeypatch.setattr(app, "CHECK_S", 3600)
     # Otherwise each jump of the clock is an absence, for which a question waits too.
     monkeypatch.setattr("lichen.gossip.exchange.uptime.GAP_S_MAX", 100 * DAY_S)
-    return made
+    return clock
 
 
 async def ask(street: Street, service: Service, kind: str, *options: str) -> str:
@@ -69,8 +69,8 @@ async def closes(service: Service, key: str) -> bool:
 
 
 async def say_good_morning(street: Street, author: Service, reader: Service) -> None:
-    (said,) = await author.publish([{"type": "post", "text": "Good morning"}])
-    await street.until(lambda: reader.store.log.get(said.key))
+    (post,) = await author.publish([{"type": "post", "text": "Good morning"}])
+    await street.until(lambda: reader.store.log.get(post.key))
 
 
 async def test_only_a_phone_confirms_a_deadline_on_one_computer(
@@ -136,7 +136,7 @@ async def test_phones_that_disagree_are_heeded(clock: Clock, street: Street) -> 
     async def warns() -> bool:
         health = await street.ask(GetHealth())
         assert health.status == "ok"
-        return "clock" in [each.check for each in health.hosting]
+        return "clock" in [finding.check for finding in health.hosting]
 
     bea = await street.join("Bea")
     await clock.tell(bea)

@@ -58,7 +58,7 @@ def copy_the_words(terminal: Terminal) -> list[str]:
     paper = dict(re.findall(r"(\d+)\. ([a-z]+)", terminal.screen))
     for _ in range(3):
         terminal.type(paper[terminal.wait_for(r"(?<=Word )\d+(?=:)")])
-    return [paper[str(place)] for place in range(1, 25)]
+    return [paper[str(position)] for position in range(1, 25)]
 
 
 async def test_setup_asks_for_each_step_once(peer: Service, port: int, tmp_path: Path) -> None:
@@ -91,7 +91,7 @@ async def test_setup_asks_for_each_step_once(peer: Service, port: int, tmp_path:
 
 
 async def test_setup_names_each_missing_flag(peer: Service, port: int, tmp_path: Path) -> None:
-    given: list[str] = []
+    arguments: list[str] = []
     for flag in (
         ["--my-name", "Ana"],
         ["--save-words", str(tmp_path / "words.txt")],
@@ -99,12 +99,12 @@ async def test_setup_names_each_missing_flag(peer: Service, port: int, tmp_path:
         ["--wifi"],
         ["--circle", "Mill Lane"],
     ):
-        ended = await lichen(peer, "host", "setup", *given)
+        ended = await lichen(peer, "host", "setup", *arguments)
         assert ended.returncode == Exit.USAGE
         assert flag[0] in ended.stderr.partition("Error")[2]
-        given += flag
+        arguments += flag
         assert not peer.store.log.count()
-    ended = await lichen(peer, "host", "setup", *given)
+    ended = await lichen(peer, "host", "setup", *arguments)
     assert not peer.public_network.has_readable()
     assert not peer.public_network.is_on()
     assert peer.peer_for("").circles.joined()[0].introductions[peer.keyring.id][-1].name == "Ana"
@@ -123,18 +123,18 @@ async def test_a_poster_turns_hosting_on(
     assert "private circle" in (await lichen(peer, "poster", "create", "square", "--wifi")).stderr
     assert not peer.home.is_host
     svg = f"--svg={tmp_path / 'code.svg'}"
-    made = await lichen(peer, "poster", "create", "lane", "--wifi", svg)
-    assert "was replaced" not in made.stderr
-    assert made.stdout.startswith(f"https://127.0.0.1:{port}/join/")
-    assert re.search("(?s)keep your neighbours' keys.*browser will warn", made.stderr)
+    created = await lichen(peer, "poster", "create", "lane", "--wifi", svg)
+    assert "was replaced" not in created.stderr
+    assert created.stdout.startswith(f"https://127.0.0.1:{port}/join/")
+    assert re.search("(?s)keep your neighbours' keys.*browser will warn", created.stderr)
     stopped = await lichen(peer, "poster", "become-helper", "lane", "--stop")
     assert "The steward always takes requests." in stopped.stderr
 
     networks[:] = [LocalNetwork("127.0.0.2", "cc:cc:cc:cc:cc:01")]
     await Host.of(peer).addresses.wifi.check()
-    shown = await lichen(peer, "poster", "show", "lane", svg)
-    assert "not on your neighbours' Wi-Fi" in shown.stderr
-    assert "existed, and was replaced" in shown.stderr
+    reprinted = await lichen(peer, "poster", "show", "lane", svg)
+    assert "not on your neighbours' Wi-Fi" in reprinted.stderr
+    assert "existed, and was replaced" in reprinted.stderr
     assert (await lichen(peer, "host", "start", "--wifi")).returncode == Exit.REFUSED
 
 
@@ -158,7 +158,7 @@ async def test_a_members_words_in_the_terminal(wifi: Street) -> None:
 async def test_doctor_warns_a_stopped_host_without_backups(open_peer: Any) -> None:
     async with open_peer("ana", listens=False) as service:
         save_terms(service.home.directory, Terms())
-        (finding,) = [each for each in await examine(service) if each.check == "hosting"]
+        (finding,) = [finding for finding in await examine(service) if finding.check == "hosting"]
     assert (finding.verdict, "keys are lost" in finding.words) == ("warn", True)
 
 

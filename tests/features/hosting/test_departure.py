@@ -101,7 +101,7 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
     copied = cy.member.folder
     health = await street.ask(GetHealth())
     assert health.status == "ok"
-    assert [each.check for each in health.hosting] == ["backups", "standby"]
+    assert [finding.check for finding in health.hosting] == ["backups", "standby"]
 
     def between() -> None:
         (damaged / "log.db").write_bytes(b"x" * 10_000)
@@ -109,7 +109,7 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
 
     await street.restart(between)
     await street.until(lambda: bea.member.fault and cy.member.service)
-    assert [each.state for each in await street.ask(api.ListMembers())] == [
+    assert [member.state for member in await street.ask(api.ListMembers())] == [
         "stopped",
         "unconfirmed",
     ]
@@ -141,7 +141,7 @@ async def test_words_that_are_used_elsewhere_stop_publishing_here(
     assert not bea.member.record.is_unconfirmed
     async with open_peer("computer", identity=bea.member.identity(), listens=False) as computer:
         own = log.run(feed, 1, log.received(feed), 10**6)
-        await computer.context.ingest([computer.format.parse(each.data) for each in own])
+        await computer.context.ingest([computer.format.parse(message.data) for message in own])
         computer.shell.lift_guard()
         await street.service.context.ingest(await computer.publish([POST]))
     await street.until(lambda: bea.member.record.is_unconfirmed)

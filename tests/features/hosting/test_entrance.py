@@ -77,7 +77,7 @@ async def test_refused_requests_keep_no_key(street: Street, monkeypatch: Any) ->
     await street.call("poster.make", street.circle)
     assert "no longer valid" in await cy.sends(street.link, name="Cy")
     assert len(folders(street)) == 1
-    assert [each.link for each in (await street.ask(api.GetHosting())).posters] != [street.link]
+    assert [poster.link for poster in (await street.ask(api.GetHosting())).posters] != [street.link]
 
     await street.ask(api.HostPoster(street.circle, agrees=False))
     await street.call("poster.revoke", street.circle)
@@ -114,7 +114,7 @@ async def test_words_and_links_sign_in(street: Street, monkeypatch: Any) -> None
     assert len(others) == 2
     await new.sends("/account", end=first.id)
     await linked.sends("/leave")
-    codes = [(await each.http.get("/")).status_code for each in (old, linked, new)]
+    codes = [(await phone.http.get("/")).status_code for phone in (old, linked, new)]
     assert codes == [401, 401, 200]
 
     guesses = [await late.http.get(f"/sign-in/{n}") for n in range(limits.ATTEMPTS_MAX)]

@@ -49,7 +49,7 @@ async def status_of(service: Service) -> str:
 
 async def reports_of(service: Service) -> list[str]:
     """Return what ``health``, ``doctor`` and Home say."""
-    failed = [each for each in await examine(service) if each.verdict == "fail"]
+    failed = [finding for finding in await examine(service) if finding.verdict == "fail"]
     async with own_browser(service) as browser:
         home = text_of(await browser.get("/"))
     return [str(await get_health(service, GetHealth())), str(failed), home]
@@ -65,7 +65,7 @@ async def test_the_journal_resumes_after_one_failed_listing(
         return fail() if loop and loop.name == "journal" and not logged else list_members(directory)
 
     def size() -> int:
-        return sum(each.stat().st_size for each in journals_below(saved.stick))
+        return sum(journal.stat().st_size for journal in journals_below(saved.stick))
 
     async with opened(saved.home) as host:
         with capture_logs() as logged:
@@ -123,22 +123,22 @@ async def test_an_unexpected_error_in_a_backup_is_shown(
 
 
 async def check_reports(
-    failing: Service, told: Service, name: str, until: Any, monkeypatch: pytest.MonkeyPatch
+    failing: Service, reporter: Service, name: str, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
         patch.setattr(failing.feed_limit, "check", fail)
         failing.hub.log_grew()
-        await until(told.context.loops.problems)
-        assert await status_of(told) == "failing"
-        health, doctor, home = await reports_of(told)
+        await until(reporter.context.loops.problems)
+        assert await status_of(reporter) == "failing"
+        health, doctor, home = await reports_of(reporter)
     for report in health, doctor:
         assert f"{FAILING}Limit per person ({name}, OSError)." in report
     assert f"{FAILING}Limit per person." in home
     assert "door code" not in health + doctor + home
     monkeypatch.setattr(loops, "RECOVERY_S", 0)
-    await until(lambda: not told.context.loops.problems())
-    assert await status_of(told) == "ok"
-    assert FAILING not in str(await reports_of(told))
+    await until(lambda: not reporter.context.loops.problems())
+    assert await status_of(reporter) == "ok"
+    assert FAILING not in str(await reports_of(reporter))
 
 
 async def test_a_peer_reports_a_loop_until_it_recovers(
@@ -155,7 +155,7 @@ async def test_a_host_reports_the_loop_of_a_member(
     bea = await street.join("Bea")
     with capture_logs() as logged:
         await check_reports(bea.service, street.service, "member/feed-limit", until, monkeypatch)
-    members = {each["member"] for each in logged if each["event"] == "task-failed"}
+    members = {entry["member"] for entry in logged if entry["event"] == "task-failed"}
     assert members == {bea.member.folder.name}
 
 

@@ -24,7 +24,7 @@ def spy(owner: object, name: str) -> Any:
 
 
 async def fold_all(service: Service) -> None:
-    names = (each.name for each in service.store.views.progress())
+    names = (view.name for view in service.store.views.progress())
     await asyncio.wrap_future(service.store.wait_folded(*names))
 
 
@@ -62,7 +62,7 @@ async def test_a_newcomer_awaits_the_key_and_then_the_history(street: Street) ->
     with (
         patch.object(helper, "send_keys", send_late),
         patch.object(host, "INVITATION_S_MAX", 600),
-        patch.object(catch_up.CatchUp, "expect", lambda it, held: expect(it, held | absent)),
+        patch.object(catch_up.CatchUp, "expect", lambda self, held: expect(self, held | absent)),
         patch.object(catch_up, "QUIET_S", 600),
         spy(host, "additions_of") as looks,
         spy(admissions.Admissions, "_step") as step,

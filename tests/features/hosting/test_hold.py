@@ -73,7 +73,7 @@ async def restore(street: Street, stick: Path, to: Path) -> None:
 @asynccontextmanager
 async def running_again(open_peer: Any, earlier: Street, name: str) -> AsyncIterator[Street]:
     async with reopen_street(open_peer, earlier, name) as street:
-        await street.until(lambda: all(each.service for each in street.host.roster.all()))
+        await street.until(lambda: all(member.service for member in street.host.roster.all()))
         yield street
 
 
@@ -164,12 +164,12 @@ async def test_the_owner_is_asked_if_the_host_may_have_been_restored(
 ) -> None:
     async def cause_after(days: float) -> str:
         skip_days(days)
-        outcomes = [await try_to_sign(each) for each in (bea.service, street.service)]
-        asked = await street.ask(api.GetHostQuestion())
-        assert [each == "signed" for each in outcomes] == [asked.question is None] * 2
+        outcomes = [await try_to_sign(service) for service in (bea.service, street.service)]
+        reply = await street.ask(api.GetHostQuestion())
+        assert [outcome == "signed" for outcome in outcomes] == [reply.question is None] * 2
         await street.call("lichen.liftGuard")
         assert await try_to_sign(bea.service) == "signed"
-        return str(asked.cause)
+        return str(reply.cause)
 
     bea = await street.join("Bea")
     await back_up(street, stick := tmp_path / "stick")
@@ -191,8 +191,8 @@ async def test_the_owner_is_asked_if_the_host_may_have_been_restored(
 async def test_a_host_that_was_thought_dead(
     open_peer: Any, until: Any, tmp_path: Path, skip_days: Skip, lichen: Any
 ) -> None:
-    async def run(*words: str, home: str = "Ana") -> Any:
-        return await asyncio.to_thread(lichen, "--home", str(tmp_path / home), *words)
+    async def run(*arguments: str, home: str = "Ana") -> Any:
+        return await asyncio.to_thread(lichen, "--home", str(tmp_path / home), *arguments)
 
     async with open_street(open_peer, until, tmp_path) as old:
         bea = await old.join("Bea")
@@ -310,7 +310,7 @@ async def test_each_restore_from_a_full_disk_is_noticed(
         await street.ask(api.AnswerHostQuestion("elsewhere", "no"))
         assert await try_to_sign(street.service) == "signed"
     assert len([*stick.glob("*/restored-*")]) == 1
-    assert [each.read_bytes() for each in stick.glob("*/restored.txt")] == [b""], "for 0.4.0"
+    assert [file.read_bytes() for file in stick.glob("*/restored.txt")] == [b""], "for 0.4.0"
 
 
 async def test_an_unfinished_mark_is_noticed(street: Street, tmp_path: Path) -> None:
@@ -325,9 +325,9 @@ async def test_the_question_stays_but_follows_the_disk(
     street: Street, skip_days: Skip, tmp_path: Path
 ) -> None:
     async def cause() -> str:
-        asked = await street.ask(api.GetHostQuestion())
+        reply = await street.ask(api.GetHostQuestion())
         assert "set up elsewhere?" in await try_to_sign(street.service)
-        return str(asked.cause)
+        return str(reply.cause)
 
     await street.join("Bea")
     await back_up(street, stick := tmp_path / "stick")

@@ -26,44 +26,44 @@ CLOSED = ("/git", "/mirror", "/recovery", "/settings/hosting", "/settings/data",
 
 def routes(street: Street) -> list[tuple[str, str]]:
     pages = [page for app in (WEB_APP, *street.service.apps) for page in app.pages]
-    own = [each.path for each in router.PAGES]
+    own = [page.path for page in router.PAGES]
     taken = [name.partition(" ")[::2] for kind, name in TAKEN if kind == PAGE]
-    found = {*((page.method, page.path) for page in pages), *taken, ("GET", "/index.json")}
-    found |= {(method, path) for path in own for method in ("GET", "POST")}
-    return sorted(found - {("POST", "/leave"), ("GET", "/live")} | {("HEAD", "/live")})
+    pairs = {*((page.method, page.path) for page in pages), *taken, ("GET", "/index.json")}
+    pairs |= {(method, path) for path in own for method in ("GET", "POST")}
+    return sorted(pairs - {("POST", "/leave"), ("GET", "/live")} | {("HEAD", "/live")})
 
 
 async def hide(service: Any) -> dict[str, str]:
     """Give a peer private things with the mark, and return their ids by path parameter."""
     call: Any = OfflineClient(service).call
-    made = await call("circles.create", {"name": MARK, "private": True})
-    circle = await service.peer_for("").circles.find(made["id"])
+    created = await call("circles.create", {"name": MARK, "private": True})
+    circle = await service.peer_for("").circles.find(created["id"])
     (post,) = await service.publish([{"type": "post", "text": MARK, "recps": [circle.group]}])
     own = service.keyring.id
     await service.publish([{"type": "post", "text": MARK, "recps": [own]}])
-    (root,) = (each["root"] for each in await call("groups.list") if each["id"] == circle.group)
+    (root,) = (group["root"] for group in await call("groups.list") if group["id"] == circle.group)
     return {"circle": circle.id, "group": root, "feed": own, "people": own, "": post.key}
 
 
 async def walk(
     street: Street, phone: Phone, ids: dict[str, str], *methods: str, **headers: str
 ) -> dict[tuple[str, str], httpx.Response]:
-    found = {}
+    responses = {}
     for method, route in routes(street):
         if method in methods or not methods:
             path = re.sub("{([^}]*)}", lambda m: segment_of(ids.get(m[1], ids[""])), route)
-            found[method, route] = await phone.http.request(
+            responses[method, route] = await phone.http.request(
                 method, path, headers=headers, follow_redirects=False
             )
-    return found
+    return responses
 
 
 def marked(answers: dict[tuple[str, str], httpx.Response]) -> set[str]:
-    return {route for (_, route), each in answers.items() if MARK in each.text}
+    return {route for (_, route), response in answers.items() if MARK in response.text}
 
 
 def opened(answers: dict[tuple[str, str], httpx.Response]) -> set[str]:
-    return {route for (_, route), each in answers.items() if each.status_code < 400}
+    return {route for (_, route), response in answers.items() if response.status_code < 400}
 
 
 async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
@@ -80,16 +80,16 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
 
     own = await walk(street, bea, ids, "GET")
     assert {"/circles/{circle}", "/private/{people}", "/blob/{blob}", "/write"} <= marked(own)
-    assert not [each for each in opened(own) if each.startswith(CLOSED)]
+    assert not [route for route in opened(own) if route.startswith(CLOSED)]
     assert not [key for key, e in own.items() if str(street.service.home.directory) in e.text]
     assert not [key for key, e in own.items() if re.search("(?i)(this|your) computer", e.text)]
 
     for answers in await walk(street, cy, of_host, "GET"), await walk(street, cy, ids):
         assert not marked(answers)
-        assert not [key for key, each in answers.items() if each.status_code == 500]
+        assert not [key for key, response in answers.items() if response.status_code == 500]
     for phone in bea, cy:
-        found = (await phone.http.post("/search", data={"q": MARK})).text
-        assert (segment_of(ids["circle"]) in found) == (phone is bea)
+        search_page = (await phone.http.post("/search", data={"q": MARK})).text
+        assert (segment_of(ids["circle"]) in search_page) == (phone is bea)
 
     answers = await walk(street, nobody, ids)
     entrances = {"/sign-in", "/switch", "/new-address", "/arrive", "/on-wifi", "/reachable"}
@@ -100,7 +100,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
 
     sibling = {"origin": street.origin.replace("ana.", "dan."), "sec-fetch-site": "same-site"}
     answers = await walk(street, bea, ids, **sibling)
-    assert {each.status_code for each in answers.values()} == {403}
+    assert {response.status_code for response in answers.values()} == {403}
 
     await street.ask(api.RemoveMember("Bea"))
     answers = await walk(street, bea, ids)
@@ -111,7 +111,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
 async def test_no_twin_has_the_link_of_the_poster(street: Street) -> None:
     pages = [page for app in (WEB_APP, *street.service.apps) for page in app.pages]
     paths = {page.path for page in pages if has_twin(page)}
-    chosen = [each for each in paths if each.startswith(("/circles", "/settings/hosting"))]
+    chosen = [path for path in paths if path.startswith(("/circles", "/settings/hosting"))]
     async with street.browser() as browser:
         for path in ("/", *chosen):
             twin = await browser.get(twin_path(re.sub("{.*?}", segment_of(street.circle), path)))

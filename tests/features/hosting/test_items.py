@@ -40,16 +40,16 @@ class Outbox:
         return {"url": path, "data": form, "headers": headers}
 
     async def tap(self, card: str, **form: str) -> dict[str, Any]:
-        shown = await self._phone.http.get(card)
-        assert shown.is_success, shown.text
-        (seen,) = re.findall('data-replaces="(.*?)"', shown.text)
+        response = await self._phone.http.get(card)
+        assert response.is_success, response.text
+        (seen,) = re.findall('data-replaces="(.*?)"', response.text)
         return self.queue(card, **form, **{"outbox-replaces": seen})
 
     async def send(self, item: dict[str, Any], epoch: str = "") -> str:
         """Return the result, followed by any reason."""
         headers = item["headers"] | ({"outbox-epoch": epoch} if epoch else {})
-        told = (await self._phone.http.post(**item | {"headers": headers})).headers
-        return f"{told['outbox-result']} {unquote(told.get('outbox-reason', ''))}".strip()
+        outcome = (await self._phone.http.post(**item | {"headers": headers})).headers
+        return f"{outcome['outbox-result']} {unquote(outcome.get('outbox-reason', ''))}".strip()
 
     async def epoch(self) -> str:
         return (await self._phone.http.head("/-/poll")).headers["outbox-epoch"]
@@ -58,8 +58,8 @@ class Outbox:
 def posts_of(phone: Phone) -> list[Any]:
     peer = phone.service.peer_for("")
     own = (peer.log.at(peer.id, n + 1) for n in range(peer.log.received(peer.id)))
-    found = (peer.private.get(each.key) for each in own if each)
-    return [each for each in found if each and each.content["type"] == "post"]
+    opened = (peer.private.get(message.key) for message in own if message)
+    return [message for message in opened if message and message.content["type"] == "post"]
 
 
 async def join(street: Street) -> tuple[Phone, str]:
@@ -137,7 +137,7 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
         key = (await street.ask(asking)).id
         card = f"/questions/{segment_of(key)}/card"
         await street.until(has_card)
-        first, overtaken, third = [await phone.tap(card, **{field: each}) for each in "012"]
+        first, overtaken, third = [await phone.tap(card, **{field: choice}) for choice in "012"]
         assert await phone.send(first) == await phone.send(third) == "done"
         assert "refused Another answer of yours" in await phone.send(overtaken)
         old = await phone.tap(card, **({"choice": "1"} if kind == "choice" else {"drop": "2"}))
@@ -172,7 +172,7 @@ async def test_many_files_are_sent_as_several_messages(street: Street) -> None:
     bea, group = await join(street)
     peer = bea.service.peer_for("")
     files = [await attach(peer, Upload(f"{n}.txt", b"x"), is_private=True) for n in range(20)]
-    links = [each.markdown() for each in files]
+    links = [file.markdown() for file in files]
     outbox = Outbox(bea)
     conversation = f"/private/{segment_of(street.service.keyring.id)}"
     for chat, text in (group, "The party"), (conversation, "long " * 900 + "end"):
@@ -185,11 +185,11 @@ async def test_many_files_are_sent_as_several_messages(street: Street) -> None:
                 assert await outbox.send(item) == "done"
             else:
                 await bea.sends(chat, since="0", **form)
-        first, *others = [each.content for each in posts_of(bea)[len(before) :]]
-        texts = [each["text"] for each in (first, *others)]
+        first, *others = [post.content for post in posts_of(bea)[len(before) :]]
+        texts = [content["text"] for content in (first, *others)]
         assert "\n\n".join(texts) == "\n\n".join([text, *links])
         assert first["quote"] == form["answers"]
-        assert {each.get("quote") for each in others} == {None}
+        assert {content.get("quote") for content in others} == {None}
         assert re.findall(r"(\d+)\.txt", await bea.reads(chat)) == [*map(str, range(20))]
     many = " ".join(f"![]({blob_id_from_bytes(bytes([n]) * 32)})" for n in range(101))
     assert "at most 100 files" in await bea.sends(group, text="", attached=many)

@@ -91,8 +91,8 @@ async def test_moving_in_day_comes_back_without_a_backup_of_it(
 
     def is_saved() -> bool:
         entries = [entry for entry, _end in journal.read() if entry]
-        has_message = any(each.all_ends().get(feed, 0) >= written for each in entries)
-        return has_message and any(each.pictures for each in entries)
+        has_message = any(entry.all_ends().get(feed, 0) >= written for entry in entries)
+        return has_message and any(entry.pictures for entry in entries)
 
     await street.until(is_saved)
     await street.until(lambda: find_hosted_backups(stick, bea.member.identity()))
@@ -126,8 +126,8 @@ async def test_a_newcomer_reads_the_street_before_the_restored_host_confirms(
         await phone.http.post(chat, data={"text": "Hello"}, headers={"outbox-item": "hello"})
         receipts = phone.service.store.log.item_receipts()
         await until(lambda: old.service.store.log.get(receipts["hello"].key))
-    for each in stick.glob("lichen-members-*/*/lichen-*"):
-        shutil.rmtree(each)
+    for backup_path in stick.glob("lichen-members-*/*/lichen-*"):
+        shutil.rmtree(backup_path)
     shutil.rmtree(next(stick.glob(f"lichen-members-*/{rex.folder.name}")))
     backup = comeback.add_backup(comeback.Arrival(ana), stick.parent).backup
     await asyncio.to_thread(list, comeback.restore_of(ana, backup, tmp_path / "new").run())
@@ -321,14 +321,14 @@ async def test_a_restore_that_is_killed_in_the_replay_can_be_repeated(saved: Sav
         if progress.stage in ("journal", "blobs"):
             copies.append(shutil.copytree(saved.new, saved.new.with_name(f"copy-{len(copies)}")))
     assert (copies[0] / "log.db-wal").exists()
-    for each in copies:
-        list(comeback.restore_of(ANA, saved.stick, each).run())
-        assert (read_ends(each / "log.db"), blobs_in(each)) == ({ANA.id: 3}, {PHOTO})
+    for copy in copies:
+        list(comeback.restore_of(ANA, saved.stick, copy).run())
+        assert (read_ends(copy / "log.db"), blobs_in(copy)) == ({ANA.id: 3}, {PHOTO})
 
 
 async def test_a_disk_that_is_pulled_during_a_restore_leaves_no_half_host(saved: SavedHost) -> None:
     steps = comeback.restore_of(ANA, saved.stick, saved.new).run()
-    next(each for each in steps if each.stage == "members")
+    next(step for step in steps if step.stage == "members")
     with unplugged(saved.stick), pytest.raises(BackupRefused, match="was removed"):
         list(steps)
     assert not saved.new.exists()

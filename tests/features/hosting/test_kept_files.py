@@ -50,7 +50,7 @@ def deletion(message: Any, **content: Any) -> dict[str, Any]:
 async def arrive(street: Street, author: Service, *readers: Service) -> None:
     feed = author.keyring.id
     last = author.store.log.received(feed)
-    await street.until(lambda: all(each.store.log.received(feed) == last for each in readers))
+    await street.until(lambda: all(reader.store.log.received(feed) == last for reader in readers))
 
 
 async def delete(street: Street, phone: Phone) -> None:

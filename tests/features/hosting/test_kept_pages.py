@@ -44,8 +44,8 @@ async def write(street: Street, phone: Phone, text: str) -> None:
 async def busy_member(street: Street) -> Phone:
     """Return Bea, with an unread question, conversation and message in the circle's chat."""
     bea = await street.join("Bea")
-    asked = {"kind": "choice", "title": "Gate", "options": ["Red", "Blue"]}
-    await street.call("polls.ask", {**asked, "circle": street.circle})
+    question = {"kind": "choice", "title": "Gate", "options": ["Red", "Blue"]}
+    await street.call("polls.ask", {**question, "circle": street.circle})
     await street.call("private.write", {"people": [bea.member.record.feed], "text": "Tea?"})
     await write(street, bea, "The key is under the pot.")
     return bea

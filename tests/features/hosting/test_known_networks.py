@@ -32,7 +32,7 @@ async def test_old_routers_are_forgotten(
     routers = [*networks, LocalNetwork("127.0.0.1", "second"), LocalNetwork("127.0.0.1", "third")]
     for networks[0] in routers[1:]:
         await wifi.ask(api.HostOnWifi())
-    assert [await is_open_on(wifi, networks, each) for each in routers] == [False, True, True]
+    assert [await is_open_on(wifi, networks, router) for router in routers] == [False, True, True]
 
     networks[:] = [LocalNetwork("127.0.0.2", "another home")]
     with reserve_port() as port:

@@ -116,7 +116,7 @@ class Life:
                 self.faults.add("left too early")
 
     def _other(self) -> Path:
-        others = [each for each in self._sticks if each != self.home]
+        others = [home for home in self._sticks if home != self.home]
         return self._rng.choice(others) if others else self._new_host()
 
     def publish(self) -> None:

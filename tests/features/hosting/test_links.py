@@ -51,8 +51,8 @@ async def test_a_link_that_is_cut_short_says_so(street: Street) -> None:
         page = await phone.http.get(link)
         assert (page.status_code, DEAD in text_of(page)) == (404, True), link
     assert (await phone.http.get("/sign-in")).status_code == 200
-    pages = [await phone.http.get(each) for each in ("/circles/new", "/circles/old", "/joined")]
-    assert {(each.status_code, text_of(each)) for each in pages} == {(401, text_of(pages[0]))}
+    pages = [await phone.http.get(path) for path in ("/circles/new", "/circles/old", "/joined")]
+    assert {(page.status_code, text_of(page)) for page in pages} == {(401, text_of(pages[0]))}
 
 
 @pytest.mark.usefixtures("known_secret")
@@ -64,7 +64,7 @@ async def test_each_reading_of_a_wrong_secret_is_an_attempt(
     for typed in "A820-1134-1156", "ab2oli34i156":
         assert "could read your private messages" in await phone.reads(f"/join/{typed}")
     guesses = ("/join/zz1zzz1zzzzz/", "/Join/zzzz", f"/join/{SECRET}")
-    assert [(await phone.http.get(each)).status_code for each in guesses] == [404, 404, 429]
+    assert [(await phone.http.get(guess)).status_code for guess in guesses] == [404, 404, 429]
 
 
 async def test_the_host_name_may_be_spelled_differently(street: Street) -> None:

@@ -16,8 +16,8 @@ async def lose_response(phone: Phone, path: str, **form: str) -> None:
     before = [*phone.http.cookies.jar]
     assert (await phone.http.post(path, data=form, follow_redirects=False)).is_redirect
     phone.http.cookies.clear()
-    for each in before:
-        phone.http.cookies.jar.set_cookie(each)
+    for cookie in before:
+        phone.http.cookies.jar.set_cookie(cookie)
 
 
 async def test_each_person_on_a_tablet_asks_once(street: Street) -> None:
@@ -83,8 +83,8 @@ async def test_a_link_and_a_code_work_again_only_in_their_browser(
     assert "Two browsers used" in await other.sends("/pair", code=code)
 
     sessions = bea.member.sessions
-    for each in sessions.all():  # as in a restore
-        sessions.revoke(each)
+    for session in sessions.all():  # as in a restore
+        sessions.revoke(session)
     assert "Do not join again" in await bea.reads(street.link)
     assert 'name="name"' not in bea.page.text
     assert "Your name" in await bea.reads(f"{street.link}?new")

@@ -18,7 +18,7 @@ async def test_a_sign_in_link_names_the_house_number_and_the_id(street: Street) 
     await other.sends(street.link, name="Maria", place="3", note="New here")
     assert (await street.call("poster.requests", street.circle))[0]["note"] == "3 · New here"
     await other.reads(f"{street.link}?edit=")
-    assert all(f'value="{each}"' in other.page.text for each in ("3", "New here"))
+    assert all(f'value="{typed}"' in other.page.text for typed in ("3", "New here"))
 
     feed = maria.member.record.feed
     short = f"{feed[:8]}…"

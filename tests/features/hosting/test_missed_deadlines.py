@@ -45,16 +45,16 @@ class Days:
 
 @pytest.fixture
 def days(monkeypatch: pytest.MonkeyPatch) -> Days:
-    made = Days()
-    monkeypatch.setattr(time, "time", made.read)
-    return made
+    days = Days()
+    monkeypatch.setattr(time, "time", days.read)
+    return days
 
 
 async def ask(street: Street) -> str:
     """Let the host propose something for five days, and agree."""
-    asked = await street.ask(api.Ask("proposal", "Fell the oak", circle=street.circle, until="5d"))
-    await street.ask(api.AnswerPoll(asked.id, ["agree"]))
-    return str(asked.id)
+    poll = await street.ask(api.Ask("proposal", "Fell the oak", circle=street.circle, until="5d"))
+    await street.ask(api.AnswerPoll(poll.id, ["agree"]))
+    return str(poll.id)
 
 
 async def closes(street: Street, phone: Phone, key: str) -> bool:
@@ -73,13 +73,15 @@ async def test_the_closer_learns_who_is_missing_and_extends(days: Days, street: 
     assert not await closes(street, bea, key)
     await street.host.check()
     async with street.browser() as browser:
-        for place in "/", circle_path(street.circle), path:
-            page = await browser.get(place)
+        for page_path in "/", circle_path(street.circle), path:
+            page = await browser.get(page_path)
             assert "are missing from: Bea." in text_of(page)
-            ways_on = ("/change#until", "/close") if place == path else ("",)
-            assert all(f'"{path}{each}"' in page.text for each in ways_on)
+            suffixes = ("/change#until", "/close") if page_path == path else ("",)
+            assert all(f'"{path}{suffix}"' in page.text for suffix in suffixes)
         warning = text_of(await browser.get(f"{path}/close"))
-        assert all(each in warning for each in (f"{AWAY}. Bea", "Extend the", "Close anyway"))
+        assert all(
+            fragment in warning for fragment in (f"{AWAY}. Bea", "Extend the", "Close anyway")
+        )
         assert "missing from" not in await bea.reads("/")
         assert "if the deadline is extended" in await bea.reads(path)
         assert next_commands(await street.ask(api.GetPoll(key)))[0].startswith("poll change")
@@ -97,8 +99,8 @@ async def test_the_closer_learns_whose_answer_may_be_on_its_way(
     monkeypatch.setattr(Replication, "unheard", lambda *_: [bea.service.keyring.id])
     await days.skip(street, *[0.9] * 6)
     async with street.browser() as browser:
-        for place in "/", circle_path(street.circle), poll_path(key):
-            page = text_of(await browser.get(place))
+        for page_path in "/", circle_path(street.circle), poll_path(key):
+            page = text_of(await browser.get(page_path))
             assert "Answers may still be on their way from: Bea." in page
             assert "missing from" not in page
 

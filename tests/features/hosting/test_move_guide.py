@@ -89,11 +89,11 @@ class Shell:
         self._script.write_text(f"trap return ERR\n{block}")
         terminal.type("")
         pattern = "|".join([r"exit \d+\.", *self.answers])
-        while (found := terminal.wait_for(pattern)) in self.answers:
-            terminal.type(self.answers[found])
-        shown = terminal.screen[start:].partition(found)[0]
-        assert found == f"exit {code}.", shown
-        return shown
+        while (prompt := terminal.wait_for(pattern)) in self.answers:
+            terminal.type(self.answers[prompt])
+        output = terminal.screen[start:].partition(prompt)[0]
+        assert prompt == f"exit {code}.", output
+        return output
 
 
 @pytest.fixture
@@ -132,9 +132,9 @@ def follow_guide(shell: Shell) -> None:
     shell.run(PREPARE + ON_THE_LAPTOP + move + ON_THE_SERVER)
     try_without_permission(shell)
 
-    shown = shell.run(restore)
-    assert "Phones stay signed in" in shown
-    assert "host answer" not in shown
+    output = shell.run(restore)
+    assert "Phones stay signed in" in output
+    assert "host answer" not in output
     members = shell.run("lichen host members --json")
     assert json.loads(members)["state"] == "active"
     assert FOLDER in shell.run("lichen identity backups now")
@@ -150,9 +150,9 @@ def try_without_permission(shell: Shell) -> None:
         return shell.run(f"{before}; lichen restore {FOLDER}", Exit.REFUSED)
 
     assert "no permission to read /mnt/backup." in refusal("true")
-    shown = refusal("chmod 755 stick")
-    assert f"chown -R 61002 {FOLDER}" in shown
-    assert "words" not in shown
-    shown = refusal(f"chown -R lichen {FOLDER}; chown 61001 {FOLDER}/lichen-members-*/*/member.*")
-    assert f"no permission to read {FOLDER}/lichen-members-" in shown
+    output = refusal("chmod 755 stick")
+    assert f"chown -R 61002 {FOLDER}" in output
+    assert "words" not in output
+    output = refusal(f"chown -R lichen {FOLDER}; chown 61001 {FOLDER}/lichen-members-*/*/member.*")
+    assert f"no permission to read {FOLDER}/lichen-members-" in output
     shell.run("chown -R 61001 stick; chmod 700 stick")

@@ -46,8 +46,8 @@ def chat_path(street: Street) -> str:
 
 def fields_of(page: httpx.Response) -> dict[str, str]:
     """Return what the form sends once its required box is ticked."""
-    found = re.findall(r'<input [^>]*name="(circle|sure)" value="([^"]*)"', page.text)
-    return {"act": "begin", **{name: html.unescape(value) for name, value in found}}
+    pairs = re.findall(r'<input [^>]*name="(circle|sure)" value="([^"]*)"', page.text)
+    return {"act": "begin", **{name: html.unescape(value) for name, value in pairs}}
 
 
 async def move_away(phone: Phone, path: str = PATH, **more: str) -> str:
@@ -65,11 +65,11 @@ async def settle_in(street: Street, service: Service) -> tuple[str, str]:
     await service.groups.publish({"type": "post", "text": POST}, group_of(street))
     async with street.browser() as ana:
         rota = {"kind": "sign-up", "title": "Bar", "options": "9.7.2071 18:00", "act": "ask"}
-        asked = await ana.post("/questions/new", data={"circle": circle, **rota})
-    poll = message_of(asked.url.path.rpartition("/")[2])
+        poll_page = await ana.post("/questions/new", data={"circle": circle, **rota})
+    poll = message_of(poll_page.url.path.rpartition("/")[2])
     await street.until(lambda: service.store.log.get(poll))
     await call(service, "polls.answer", {"id": poll, "choices": [0]})
-    return offer, asked.url.path
+    return offer, poll_page.url.path
 
 
 async def seen_by_newcomer(street: Street, leaver: str, offer: str) -> str:
@@ -85,7 +85,7 @@ async def seen_by_newcomer(street: Street, leaver: str, offer: str) -> str:
         chat_path(street),
         f"/market/circles/{segment_of(street.circle)}",
         f"/market/offers/{segment_of(offer)}",
-        *(f"/search?q={word}" for word in ("spare", "7946", "until")),
+        *(f"/search?q={term}" for term in ("spare", "7946", "until")),
     )
     await cy.service.groups.memberships.caught_up()
     return " ".join([await cy.reads(path) for path in paths])
@@ -95,7 +95,7 @@ def signed_since(service: Service, feed: Any, sequence: int) -> list[str]:
     """Return the kinds of a feed's later messages, as another member reads them."""
     log = service.store.log
     later = log.run(feed, sequence + 1, log.received(feed), 10**9)
-    opened = [service.peer_for("").private.get(each.key) for each in later]
+    opened = [service.peer_for("").private.get(message.key) for message in later]
     return ["profile" if "profile" in e.content else str(e.content["type"]) for e in opened if e]
 
 
@@ -105,7 +105,7 @@ async def test_changing_host_leaves_everything_in_sight(street: Street) -> None:
     offer, _rota = await settle_in(street, bea.service)
     await bea.move_out()
     seen = await seen_by_newcomer(street, feed, offer)
-    assert [each for each in (PHONE, "12b", KEY, POST) if each not in seen] == []
+    assert [text for text in (PHONE, "12b", KEY, POST) if text not in seen] == []
     async with street.browser() as ana:
         assert "Bea is still in Mill Lane" in text_of(await ana.get("/settings/hosting"))
 
@@ -134,7 +134,7 @@ async def test_a_newcomer_sees_nothing_of_it(street: Street, *, deletes_posts: b
     assert "still in" not in words_for("en").translate(wording.deletion_warning(row))
 
     seen = await seen_by_newcomer(street, feed, offer)
-    assert [each for each in (PHONE, "12b", KEY, "Ladder") if each in seen] == []
+    assert [text for text in (PHONE, "12b", KEY, "Ladder") if text in seen] == []
     assert (POST not in seen) == deletes_posts
     async with street.browser() as ana:
         assert '<progress value="0" max="1"' in (await ana.get(rota)).text
@@ -221,7 +221,7 @@ async def test_a_steward_with_a_computer_hands_over_first(street: Street) -> Non
     last = street.service.store.log.received(own)
     await street.until(lambda: bea.service.store.log.received(own) == last)
     chat = await bea.reads(chat_path(street))
-    assert [each for each in (POST, "Ladder") if each in chat] == []
+    assert [text for text in (POST, "Ladder") if text in chat] == []
     assert PHONE not in await bea.reads(f"/circles/{segment_of(street.circle)}/people")
 
 

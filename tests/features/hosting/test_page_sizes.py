@@ -108,8 +108,8 @@ def test_a_download_gets_the_usual_pages_if_the_disk_has_room(
     assert at(saved.new, "restore", tmp_path / "unpacked", key=CEM).code == 0
     assert not list(saved.new.glob("*.new*"))
     assert not any(path.stat().st_mode & 0o077 for path in saved.new.glob("*.db"))
-    kept = {} if has_room else {"log.db": 1024, "local.db": 1024}
-    assert pages_in(saved.new) == USUAL | kept
+    unchanged_sizes = {} if has_room else {"log.db": 1024, "local.db": 1024}
+    assert pages_in(saved.new) == USUAL | unchanged_sizes
 
 
 @pytest.mark.parametrize(

@@ -18,8 +18,8 @@ WRONG_CODE = "This code does not work"
 
 
 def find(phone: Phone, pattern: str) -> str:
-    (found,) = re.findall(pattern, phone.page.text)
-    return str(found)
+    (match,) = re.findall(pattern, phone.page.text)
+    return str(match)
 
 
 async def show_code(phone: Phone) -> str:
@@ -48,7 +48,7 @@ async def assert_restricted(new: Phone, older: str) -> None:
     assert "only from" in await new.sends("/account/move-out", sure=member.record.feed)
     assert "can add others only from" in await new.reads("/account/pair/new")
     assert "cannot sign others out" in await new.sends("/account", end=older)
-    assert older in {each.id for each in member.sessions.all()}
+    assert older in {session.id for session in member.sessions.all()}
     assert member.record.state == "active"
 
 
@@ -73,7 +73,7 @@ async def test_a_browser_is_added_despite_slips_and_lost_responses(street: Stree
     assert not await is_signed_in(new)
 
     assert "Type the four digits that" in await bea.sends("/account/pair", digits=digits[:3])
-    arabic = " ".join(chr(0x660 + int(each)) for each in digits)
+    arabic = " ".join(chr(0x660 + int(digit)) for digit in digits)
     for _ in range(2):
         assert "device is signed in" in await bea.sends("/account/pair", digits=arabic)
     assert await is_signed_in(new)
@@ -112,8 +112,8 @@ async def test_a_photographed_or_guessed_code_signs_nobody_in(
     assert "Two browsers used" in await bea.sends("/account/pair", digits=digits)
 
     digits = await use_code(other, await show_code(bea))
-    for each in f"{9999 - int(digits):04}", digits:
-        assert "did not match" in await bea.sends("/account/pair", digits=each)
+    for attempt in f"{9999 - int(digits):04}", digits:
+        assert "did not match" in await bea.sends("/account/pair", digits=attempt)
     assert "did not match" in await other.reads("/pairing")
 
     code = await show_code(bea)
@@ -159,5 +159,5 @@ async def test_a_new_browser_is_restricted_at_every_address(
 
         await new.sends((await wifi.ask(api.SignInMember("Bea"))).link)
         await new.sends("/account", end=older.id)
-        assert older.id not in {each.id for each in new.member.sessions.all()}
+        assert older.id not in {session.id for session in new.member.sessions.all()}
         assert "can add others only from" in await new.reads("/account/pair/new")

@@ -27,9 +27,9 @@ async def test_a_chat_shows_previews_which_only_their_holder_revalidates(street:
     page = await bea.http.get(chat, headers={"accept-encoding": "gzip"})
     assert page.headers["cache-control"] == "no-store"
     assert "content-encoding" not in page.headers
-    shown = re.findall(r'<a class="photo" href="([^"]+)"[^>]*><img src="([^"]+)"', page.text)
-    assert len(shown) == PHOTOS
-    whole, small = map(html.unescape, shown[0])
+    photos = re.findall(r'<a class="photo" href="([^"]+)"[^>]*><img src="([^"]+)"', page.text)
+    assert len(photos) == PHOTOS
+    whole, small = map(html.unescape, photos[0])
 
     preview = await bea.http.get(small)
     again_bytes = len(page.content) + PHOTOS * HEADERS_BYTES

@@ -32,8 +32,8 @@ async def test_the_street_shows_no_pseudonym(street: Street) -> None:
     await street.host.check()
 
     person = f"{path}/people/{segment_of(member.id)}"
-    for each in "/", f"{path}/people", person, "/private", "/settings/me":
-        assert not re.search(r"\b(owl|moth)\b", await bea.reads(each)), each
+    for page_path in "/", f"{path}/people", person, "/private", "/settings/me":
+        assert not re.search(r"\b(owl|moth)\b", await bea.reads(page_path)), page_path
     assert "Hana Berg" in await bea.reads(person)
 
     await bea.sends(f"{path}/profile", name="Bea N.")

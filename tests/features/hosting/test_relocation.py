@@ -116,7 +116,7 @@ async def test_a_street_moves_and_phones_stay_signed_in(
             await new.ask(devices.ConfirmDevice(number))
             assert "Mill Lane" in text_of(await laptop.get("/"))
             assert (await laptop.post(PATH, data=form)).status_code == 403
-        assert [each.name for each in new.service.devices.all()] == ["Tablet", "Laptop"]
+        assert [device.name for device in new.service.devices.all()] == ["Tablet", "Laptop"]
     with pytest.raises(ApiError, match="has moved"):
         async with open_peer("Ana"):
             pytest.fail("it is online")
@@ -186,12 +186,12 @@ class Laptop:
             async with opened(folder) as peer:
                 return publishing_of(peer.context).state == "allowed"
 
-        found = {
+        grants = {
             "Ana": asyncio.run(can_publish(home)),
             "Bea": asyncio.run(can_publish(bea)) and not records.read_record(bea).is_unconfirmed,
             "session": bool(Devices(bea / "devices").all()),
         }
-        return {right for right, is_given in found.items() if is_given}
+        return {right for right, is_given in grants.items() if is_given}
 
 
 EVERYTHING = {"Ana", "Bea", "session"}
@@ -204,19 +204,21 @@ def laptop(tmp_path: Path) -> Laptop:
 
 @pytest.fixture
 def at(lichen: Any) -> Any:
-    def run(home: Path, *words: object) -> Any:
-        return lichen("--home", str(home), *map(str, words), stdin=" ".join(words_of(ANA)).encode())
+    def run(home: Path, *arguments: object) -> Any:
+        return lichen(
+            "--home", str(home), *map(str, arguments), stdin=" ".join(words_of(ANA)).encode()
+        )
 
     return run
 
 
 def listing(folder: Path) -> dict[Path, bytes]:
-    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
 def test_refusals_change_nothing(laptop: Laptop, at: Any) -> None:
-    def refusal(*words: object) -> str:
-        result = at(laptop.home, "host", "move", *words)
+    def refusal(*arguments: object) -> str:
+        result = at(laptop.home, "host", "move", *arguments)
         assert result.code != 0
         assert not Home(laptop.home).is_retired
         return str(result.err)
@@ -234,7 +236,7 @@ def test_the_laptop_stays_stopped(laptop: Laptop, at: Any, monkeypatch: Any) -> 
     moved = at(laptop.home, "host", "move", laptop.stick, "--yes", "--json")
     assert moved.lines[-1] == {"folder": str(laptop.stick), "isSpare": False, "done": True}
     before = listing(laptop.stick)
-    for words in (
+    for arguments in (
         ("start", "--open", "--host", "127.0.0.1", "--no-lan", "--no-pubs"),
         ("post", "Hello"),
         ("sync",),
@@ -242,10 +244,12 @@ def test_the_laptop_stays_stopped(laptop: Laptop, at: Any, monkeypatch: Any) -> 
         ("identity", "move", "--yes"),
         ("identity", "backups", "now"),
     ):
-        result = at(laptop.home, *words)
-        assert (result.code, result.err.count("lichen devices pair")) == (Exit.REFUSED, 1), words
-    for words, code in (("health", Exit.UNREACHABLE), ("whoami", Exit.DONE)):
-        result = at(laptop.home, words)
+        result = at(laptop.home, *arguments)
+        assert (result.code, result.err.count("lichen devices pair")) == (Exit.REFUSED, 1), (
+            arguments
+        )
+    for command, code in (("health", Exit.UNREACHABLE), ("whoami", Exit.DONE)):
+        result = at(laptop.home, command)
         assert (result.code, "has moved" in result.err) == (code, True)
     monkeypatch.setenv(LASTING_VARIABLE, "2")
     assert at(laptop.home, "start").code == Exit.DONE
@@ -268,10 +272,10 @@ def test_the_laptop_stays_stopped(laptop: Laptop, at: Any, monkeypatch: Any) -> 
 def test_only_the_first_restore_goes_on_at_once(laptop: Laptop, at: Any) -> None:
     laptop.move()
     new = laptop.home.with_name("new")
-    told = at(new, "restore", laptop.stick).err
-    assert "Phones stay signed in" in told
-    assert "paused" not in told
-    assert FOREIGN_IP in told
+    stderr = at(new, "restore", laptop.stick).err
+    assert "Phones stay signed in" in stderr
+    assert "paused" not in stderr
+    assert FOREIGN_IP in stderr
     former = json.loads((new / SITE_FILE).with_name("former-1.json").read_text())
     assert former["address"] == {"domain": "ana.test", "interface": ""}
     shutil.copytree(new, new.with_name("copy"))
@@ -331,8 +335,8 @@ def test_a_member_in_doubt_has_to_confirm(laptop: Laptop, doubt: str) -> None:
     laptop.move()
     if doubt == "older backup":
         (saved,) = laptop.stick.glob(f"lichen-members-*/{laptop.bea.name}")
-        for each in find_backups(saved)[:-1]:
-            shutil.rmtree(each.path)
+        for backup in find_backups(saved)[:-1]:
+            shutil.rmtree(backup.path)
     assert "newest message: 1" in laptop.restore("new")
     assert laptop.rights("new") == {"Ana", "session"}
 

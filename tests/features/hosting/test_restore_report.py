@@ -23,11 +23,11 @@ MEMBERS_WAIT = "Your members cannot write while a question is open. See: lichen 
 def test_each_step_names_the_question_until_it_is_answered(saved: SavedHost, at: Any) -> None:
     steps = [("restore", saved.stick), ("allow-publishing",)]
     steps += [("allow-publishing", SENTENCES["guard"], *flags) for flags in ([], ["--json"])]
-    told = [at(saved.new, *step).err for step in steps]
-    assert ["lichen host answer" in each for each in told] == [True] * 4
-    assert all(MEMBERS_WAIT in each for each in told[:2])
-    assert "only a trial" in told[0]
-    assert "site" not in told[0]
+    reports = [at(saved.new, *step).err for step in steps]
+    assert ["lichen host answer" in report for report in reports] == [True] * 4
+    assert all(MEMBERS_WAIT in report for report in reports[:2])
+    assert "only a trial" in reports[0]
+    assert "site" not in reports[0]
     at(saved.new, "host", "answer", "removals", "no")
     assert all("host answer" not in at(saved.new, *step).err for step in steps[1:])
 
@@ -36,9 +36,9 @@ def test_a_restore_says_that_it_left_no_mark(
     saved: SavedHost, at: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(restore_mark, "new_file", Mock(side_effect=OSError(errno.EROFS, "")))
-    told = at(saved.new, "restore", saved.stick).err
-    assert "will not stop by itself" in told
-    assert "may stop sending" not in told
+    report = at(saved.new, "restore", saved.stick).err
+    assert "will not stop by itself" in report
+    assert "may stop sending" not in report
     assert at(saved.new, "host", "answer", "--json").lines[0]["isUnmarked"]
 
 

@@ -39,7 +39,7 @@ async def back_up(street: Street, stick: Path) -> ApiError | None:
 
 
 def move_files(stick: Path) -> list[bytes]:
-    return [each.read_bytes() for each in stick.glob("*/move.*")]
+    return [file.read_bytes() for file in stick.glob("*/move.*")]
 
 
 def test_records_are_private(tmp_path: Path) -> None:

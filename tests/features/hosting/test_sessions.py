@@ -94,7 +94,7 @@ async def test_the_browser_is_cleared_when_its_user_changes(street: Street) -> N
     ):
         await tablet.sends(path, **form)
         assert tablet.page.history[0].headers.get("clear-site-data") == '"cache"', path
-    assert not [each for each in tablet.http.cookies.values() if bea.folder.name in each]
+    assert not [cookie for cookie in tablet.http.cookies.values() if bea.folder.name in cookie]
 
 
 async def test_only_a_members_own_cookie_lets_them_take_a_turn(
@@ -113,7 +113,7 @@ async def test_only_a_members_own_cookie_lets_them_take_a_turn(
         page = await tablet.http.get("/sign-in", headers={"cookie": "; ".join(cookies)})
         return re.findall(r"Continue as (\w+)", text_of(page))
 
-    names = [f"{COOKIE}-{each.folder.name}" for each in (bea, cy)]
+    names = [f"{COOKIE}-{member.folder.name}" for member in (bea, cy)]
     cookies = [f"{name}={tablet.http.cookies[name]}" for name in names]
     assert await offered(*cookies) == ["Bea", "Cy"]
     assert await offered(cookies[0].removeprefix("__Host-")) == [], "a sibling name can set that"
@@ -196,7 +196,7 @@ async def test_only_admitted_members_count_as_known_visitors(
     bea = await street.join("Bea")
     cy = await ask_to_join(street, "Cy")
     monkeypatch.setattr(web_limits, "REQUESTS_EACH_MAX", 0)
-    assert [(await each.http.get("/leave")).status_code for each in (bea, cy)] == [429, 200]
+    assert [(await phone.http.get("/leave")).status_code for phone in (bea, cy)] == [429, 200]
 
 
 async def test_the_phone_of_a_deleted_member_says_so(street: Street) -> None:
@@ -211,4 +211,4 @@ async def test_a_notice_notes_whether_the_words_were_used(street: Street) -> Non
     bea = await street.join("Bea")
     await (await street.phone()).sends("/sign-in", words=await bea.words())
     await (await street.phone()).sends((await street.ask(api.SignInMember("Bea"))).link)
-    assert [each.has_words for each in bea.member.record.added_browsers] == [True, False]
+    assert [browser.has_words for browser in bea.member.record.added_browsers] == [True, False]

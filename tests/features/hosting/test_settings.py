@@ -41,7 +41,7 @@ async def test_every_button(street: Street) -> None:
 async def test_health_covers_disk_and_certificate(street: Street, tmp_path: Path) -> None:
     async def failures() -> tuple[str, list[str]]:
         health = await street.ask(GetHealth())
-        return health.status, [each.check for each in health.hosting if each.is_failure]
+        return health.status, [finding.check for finding in health.hosting if finding.is_failure]
 
     assert await failures() == ("ok", [])
     street.service.store.blobs.share_disk(tmp_path, reserve_bytes=10**18)

@@ -59,7 +59,7 @@ def filled(saved: SavedHost, monkeypatch: pytest.MonkeyPatch) -> SavedHost:
 
 
 def shared(saved: SavedHost) -> dict[Path, os.stat_result]:
-    return {each: each.stat() for each in saved.stick.glob("lichen-files-*/*/*")}
+    return {file: file.stat() for file in saved.stick.glob("lichen-files-*/*/*")}
 
 
 def photos(saved: SavedHost) -> list[Path]:
@@ -81,22 +81,22 @@ async def test_a_backup_has_each_file_once_and_two_logs(saved: SavedHost) -> Non
             await host.publish(posts(10))
             async with opened(folder) as member:
                 await receive(member, host, ANA.id)
-                for each in pictures:
-                    member.store.blobs.add(each, PHOTO_BYTES)
+                for picture in pictures:
+                    member.store.blobs.add(picture, PHOTO_BYTES)
         await Backups.of(host).turn_off()
         shutil.rmtree(saved.stick)
         saved.stick.mkdir()
         assert await saved.back_up(host) is None
         first = shared(saved)
-        total = sum(each.stat().st_size for each in saved.stick.rglob("*") if each.is_file())
+        total = sum(path.stat().st_size for path in saved.stick.rglob("*") if path.is_file())
         log_bytes, _free = host.store.log.file_bytes()
         assert await saved.back_up(host) is None
     folders = (saved.home, *records.member_folders(saved.home))
-    settings = sum((each / "local.db").stat().st_size for each in folders)
+    settings = sum((folder / "local.db").stat().st_size for folder in folders)
     assert 3 * PHOTO_BYTES < total - settings < 3 * PHOTO_BYTES + 2 * log_bytes
     again = shared(saved)
-    assert {path: (each.st_ino, each.st_mtime_ns) for path, each in again.items()} == {
-        path: (each.st_ino, each.st_mtime_ns) for path, each in first.items()
+    assert {path: (stat.st_ino, stat.st_mtime_ns) for path, stat in again.items()} == {
+        path: (stat.st_ino, stat.st_mtime_ns) for path, stat in first.items()
     }
 
 
@@ -122,15 +122,15 @@ def test_a_restored_host_links_the_pictures_of_its_members(filled: SavedHost) ->
     assert filled.restore() == BOTH | {"Bea": ("active", 2)}
     bea = records.members_folder(filled.new) / filled.bea.name
     assert (blobs_in(filled.new), blobs_in(bea)) == ({OF_ALL, OF_ANA}, {OF_ALL, OF_BEA})
-    assert sorted(each.stat().st_nlink for each in bea.glob("blobs/sha256/*/*")) == [1, 2]
+    assert sorted(file.stat().st_nlink for file in bea.glob("blobs/sha256/*/*")) == [1, 2]
 
 
 def test_a_restore_says_which_shared_files_it_could_not_read(filled: SavedHost, at: Any) -> None:
     for path in shared(filled):
         damage(path)
     result = at(filled.new, "restore", filled.stick, "--json", key=BEA)
-    found = result.lines[-1]
-    assert (result.code, found["messagesUnread"], found["blobsDamaged"]) == (
+    report = result.lines[-1]
+    assert (result.code, report["messagesUnread"], report["blobsDamaged"]) == (
         Exit.PARTLY_DONE,
         12,
         2,
@@ -164,9 +164,9 @@ async def test_damaged_files_are_written_again_within_a_rotation(
 
 @pytest.mark.anyio
 async def test_a_file_stays_while_any_backup_needs_it(filled: SavedHost) -> None:
-    kept = filled.stick / "old" / "Bea at Easter"
-    kept.parent.mkdir()
-    find_backups(filled.place_of(filled.bea))[0].path.rename(kept)
+    old_backup = filled.stick / "old" / "Bea at Easter"
+    old_backup.parent.mkdir()
+    find_backups(filled.place_of(filled.bea))[0].path.rename(old_backup)
     records.delete_folder(filled.bea)
     (note := photos(filled)[0].with_name("my notes.txt")).write_text("mine")
     async with opened(filled.home) as host:
@@ -175,12 +175,12 @@ async def test_a_file_stays_while_any_backup_needs_it(filled: SavedHost) -> None
         for _ in range(KEPT_MAX):
             await filled.back_up(host)
         assert len(photos(filled)) == 2
-        filled.restore(BEA, kept)
+        filled.restore(BEA, old_backup)
         assert blobs_in(filled.new) == {OF_ALL, OF_BEA}
-        damage(*kept.glob("needs-*"))
+        damage(*old_backup.glob("needs-*"))
         await filled.back_up(host)
         assert len(photos(filled)) == 2
-        shutil.rmtree(kept)
+        shutil.rmtree(old_backup)
         await filled.back_up(host)
     assert (photos(filled), note.read_text()) == ([], "mine")
     assert filled.restore(CEM) == {}

@@ -59,7 +59,7 @@ async def write_elsewhere(street: Street, phone: Phone, open_peer: Any) -> Any:
     await street.until(lambda: street.service.store.log.audited(feed) == log.received(feed))
     async with open_peer("computer", identity=phone.member.identity(), listens=False) as computer:
         own = log.run(feed, 1, log.received(feed), 10**6)
-        await computer.context.ingest([computer.format.parse(each.data) for each in own])
+        await computer.context.ingest([computer.format.parse(message.data) for message in own])
         computer.shell.lift_guard()
         return await computer.publish([POST])
 
@@ -88,13 +88,13 @@ async def test_a_member_is_told_of_a_fork_that_only_the_host_has_seen(
     street: Street, author: Any
 ) -> None:
     bea = (await street.join("Bea")).service.peer_for("")
-    one = author(1)
+    forker = author(1)
     other = author(1)
-    await street.service.context.ingest(one.write(1))
-    assert not any(apart_among(bea, [one.id]))
+    await street.service.context.ingest(forker.write(1))
+    assert not any(apart_among(bea, [forker.id]))
     await street.service.context.ingest(other.write(1, POST))
-    assert apart_among(bea, [one.id]).forked == [one.id]
-    assert "moving to a new identity" in receive_again(bea, [one.id])
+    assert apart_among(bea, [forker.id]).forked == [forker.id]
+    assert "moving to a new identity" in receive_again(bea, [forker.id])
 
 
 async def test_nothing_is_signed_from_the_moment_of_moving_out(
@@ -111,7 +111,7 @@ async def test_nothing_is_signed_from_the_moment_of_moving_out(
 
     monkeypatch.setattr(service.gate, "wait_written", sign_and_wait)
     await bea.move_out()
-    assert ["leaving this host" in each for each in outcomes] == [True]
+    assert ["leaving this host" in outcome for outcome in outcomes] == [True]
 
     assert (await street.ask(api.RemoveMember("Bea"))).state == "left"
     await bea.sends(street.link, name="Bea")
@@ -129,7 +129,7 @@ async def test_nothing_is_signed_if_moving_out_continues_after_a_restart(
     await street.restart(lambda: records.save_record(folder, leaving))
     await street.until(lambda: bea.member.record.state == "left")
     assert "signed" not in opened
-    assert ["leaving this host" in each for each in listening] == [True]
+    assert ["leaving this host" in outcome for outcome in listening] == [True]
 
 
 async def test_a_missing_key_is_not_replaced(street: Street) -> None:
@@ -137,8 +137,8 @@ async def test_a_missing_key_is_not_replaced(street: Street) -> None:
     folder = bea.member.folder
 
     def lose_key_and_data() -> None:
-        for each in (folder / "secret", *folder.glob("*.db*")):
-            each.unlink()
+        for file in (folder / "secret", *folder.glob("*.db*")):
+            file.unlink()
 
     await street.restart(lose_key_and_data)
     await street.until(lambda: bea.member.fault or bea.member.service)
@@ -219,7 +219,7 @@ async def test_a_late_message_does_not_delete_an_unconfirmed_member(
     await bea.move_out()
     await street.service.context.ingest(earlier, verifies_all=True)
     await street.host.check()
-    assert [each.name for each in await street.ask(api.ListMembers())] == ["Bea"]
+    assert [member.name for member in await street.ask(api.ListMembers())] == ["Bea"]
 
 
 async def test_a_member_who_lacks_minutes_neither_signs_nor_confirms(

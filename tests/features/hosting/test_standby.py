@@ -38,8 +38,10 @@ async def dan(street: Street, open_peer: Any, link_up: Any, until: Any) -> Async
         dan = Street(peer, until, stack)
         dan.circle = street.circle
         own = peer.keyring.id
-        for one, other in (peer, street.service), (street.service, peer):
-            await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+        for follower, followed in (peer, street.service), (street.service, peer):
+            await follower.publish(
+                [{"type": "contact", "contact": followed.keyring.id, "following": True}]
+            )
         await peer.publish([{"type": "about", "about": own, "name": "Dan"}])
         await link_up(peer, street.service)
         await street.ask(circles.Invite(street.circle, [own]))
@@ -65,7 +67,9 @@ async def dismiss(browser: Any) -> None:
 async def standby_problems(street: Street) -> str:
     health = await street.call("lichen.health")
     assert health["status"] == "ok"
-    return " ".join(each["words"] for each in health["hosting"] if each["check"] == "standby")
+    return " ".join(
+        finding["words"] for finding in health["hosting"] if finding["check"] == "standby"
+    )
 
 
 async def lichen(service: Service, *arguments: str) -> tuple[int, str]:
@@ -75,9 +79,11 @@ async def lichen(service: Service, *arguments: str) -> tuple[int, str]:
     return ended.returncode, " ".join((ended.stdout + ended.stderr).split())
 
 
-async def part(one: Street, other: Street) -> None:
-    await one.call("conn.disconnect", other.service.listeners.addresses()[0])
-    await one.until(lambda: other.service.keyring.id not in one.service.peer_for("").neighbours())
+async def part(street: Street, other: Street) -> None:
+    await street.call("conn.disconnect", other.service.listeners.addresses()[0])
+    await street.until(
+        lambda: other.service.keyring.id not in street.service.peer_for("").neighbours()
+    )
 
 
 async def comes_to_read(phone: Phone, street: Street, text: str) -> str:

@@ -107,7 +107,7 @@ async def test_a_thief_who_has_moved_out_gets_nothing_deleted(
     words = await old.words()
     await old.move_out()
     await replace(street, old)
-    monkeypatch.setattr(Roster, "_has_moved", lambda _roster, each: each.state == "left")
+    monkeypatch.setattr(Roster, "_has_moved", lambda _roster, member: member.state == "left")
     await street.host.check()
     consent = await street.ask(api.InviteMember("Bea"))
     assert REFUSED in await old.sends(consent.link, words=words)
@@ -119,8 +119,8 @@ async def test_a_replacement_or_a_removal_alone_is_no_theft(street: Street) -> N
     cy = await join(street, "Cy")
     await street.ask(RemoveForGood(street.circle, [cy.member.record.feed]))
     await replace(street, bea, is_stolen=False)
-    for each in bea, cy:
-        assert await each.words()
+    for phone in bea, cy:
+        assert await phone.words()
     assert WARNING not in await cy.reads(f"/private/{segment_of(bea.member.record.feed)}")
 
 
@@ -143,7 +143,7 @@ async def test_chats_and_calls_warn_where_the_stolen_key_reads(street: Street) -
     groups = street.service.peer_for("").groups
     (of_circle,) = groups.all()
     await street.call("groups.create", {"name": "Choir", "people": [feed]})
-    (choir,) = (each for each in groups.all() if each.root != of_circle.root)
+    (choir,) = (group for group in groups.all() if group.root != of_circle.root)
     new = (await replace(street, old)).member.record.feed
     async with street.browser() as browser:
         chat = text_of(await browser.get(f"/private/{segment_of(feed)}"))

@@ -38,14 +38,14 @@ async def ticket_of(phone: Phone) -> str:
 
 async def exchange(phone: Phone, origin: str, ticket: str) -> list[str]:
     """Return the cookies that a ticket gets at an origin. The phone does not keep them."""
-    kept = [*phone.http.cookies.jar]
+    cookies = [*phone.http.cookies.jar]
     page = await phone.http.post(
         f"{origin}/arrive", data={"tickets": ticket}, follow_redirects=False
     )
     phone.http.cookies.clear()
-    for each in kept:
-        phone.http.cookies.jar.set_cookie(each)
-    return [each.partition(";")[0] for each in page.headers.get_list("set-cookie")]
+    for cookie in cookies:
+        phone.http.cookies.jar.set_cookie(cookie)
+    return [header.partition(";")[0] for header in page.headers.get_list("set-cookie")]
 
 
 async def present(street: Street, origin: str, cookie: str) -> None:

@@ -42,8 +42,10 @@ async def join(street: Street, peer: Service, name: str, link_up: Any) -> None:
     """Make somebody with their own computer a member."""
     own = peer.keyring.id
     client = OfflineClient(peer)
-    for one, other in (peer, street.service), (street.service, peer):
-        await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+    for follower, followed in (peer, street.service), (street.service, peer):
+        await follower.publish(
+            [{"type": "contact", "contact": followed.keyring.id, "following": True}]
+        )
     await peer.publish([{"type": "about", "about": own, "name": name}])
     await link_up(peer, street.service)
     await street.ask(api.Invite(street.circle, [own]))
@@ -145,8 +147,8 @@ async def _is_not_warned_by_the_link_of(friend: Service, peer: Service, monkeypa
     monkeypatch.setattr("lichen.features.invites.join._check_pasted", AsyncMock())  # loopback
     assert friend.listeners
     address = friend.listeners.addresses()[0].partition("~")[0].removeprefix("net:")
-    made: Any = await OfflineClient(friend).call("invite.friend", {"address": address})
-    await OfflineClient(peer).call("attended.lichen.join", made["link"])
+    invite: Any = await OfflineClient(friend).call("invite.friend", {"address": address})
+    await OfflineClient(peer).call("attended.lichen.join", invite["link"])
     assert peer.shell.automatic.awaits_owner
 
 
@@ -198,7 +200,7 @@ def _without_reads(request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _has(peer: Service, member: Service) -> bool:
-    return any(member.keyring.id in each.members for each in peer.peer_for("").circles.joined())
+    return any(member.keyring.id in circle.members for circle in peer.peer_for("").circles.joined())
 
 
 async def test_a_new_host_is_told_with_the_next_message(

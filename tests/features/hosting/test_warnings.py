@@ -119,7 +119,7 @@ async def test_seats_that_are_full_of_requests(street: Street) -> None:
 
 async def test_the_list_of_members_marks_a_stolen_key(street: Street) -> None:
     (await street.join("Bea")).member.change(is_stolen=True)
-    assert [each.is_stolen for each in await street.ask(api.ListMembers())] == [True]
+    assert [member.is_stolen for member in await street.ask(api.ListMembers())] == [True]
 
 
 @pytest.mark.usefixtures("networks")
@@ -234,6 +234,6 @@ async def test_a_move_names_those_who_know_only_the_wifi(wifi: Street, stick: Pa
     work = comeback.restore_of(wifi.service.keyring.identity, stick, stick.with_name("new"))
     await asyncio.to_thread(list, work.run())
     assert work.members is not None
-    told = " ".join(work.members.describe())
-    assert "Phones stay signed in" not in told
-    assert "will need a sign-in link: Bea" in told
+    description = " ".join(work.members.describe())
+    assert "Phones stay signed in" not in description
+    assert "will need a sign-in link: Bea" in description

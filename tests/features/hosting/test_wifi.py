@@ -46,7 +46,7 @@ CAFE = "cc:cc:cc:cc:cc:01"
 )
 def test_a_network_is_recognised(mark: str, found: Any, has_stayed: bool, state: str) -> None:
     saved = wifi_site._Settings("192.168.1.5", 8993, (mark,))
-    networks = [LocalNetwork(*each) for each in found]
+    networks = [LocalNetwork(*fields) for fields in found]
     assert wifi_site.judge(saved, networks, has_stayed=has_stayed) == state
 
 
@@ -74,7 +74,7 @@ async def test_words_appear_only_on_the_hosts_screen(wifi: Street) -> None:
     assert COOKIE not in stranger.http.cookies
     with pytest.raises(ApiError, match="not safe at a Wi-Fi address"):
         await wifi.ask(api.InviteMember("Cy"))
-    answers = {f"word-{place}": words[place - 1] for place in (1, 2, 3)}
+    answers = {f"word-{position}": words[position - 1] for position in (1, 2, 3)}
     await bea.sends("/account/words/check", **answers)
     assert 'name="word-' not in (await bea.http.get("/account/words/check")).text
     assert "Phone (on the Wi-Fi)" in (await bea.http.get("/account")).text

@@ -29,7 +29,9 @@ class Sites:
 
     async def play(self, test: Any, arguments: dict[str, Any]) -> None:
         unhandled: list[object] = []
-        asyncio.get_running_loop().set_exception_handler(lambda _, found: unhandled.append(found))
+        asyncio.get_running_loop().set_exception_handler(
+            lambda _, context: unhandled.append(context)
+        )
         async with self._open_peer(allows_loopback=True) as self.service, self.stack:
             await test(**arguments)
         assert unhandled == []
@@ -43,11 +45,11 @@ class Sites:
 
 @pytest.fixture
 def sites(tmp_path: Path, open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Sites:
-    made = Sites(tmp_path, open_peer)
+    sites = Sites(tmp_path, open_peer)
     monkeypatch.setattr(website, "CHECK_S", 0.02)
-    clock = SimpleNamespace(time=lambda: time.time() + made.ahead_s)
+    clock = SimpleNamespace(time=lambda: time.time() + sites.ahead_s)
     monkeypatch.setattr(certificate, "time", clock)
-    return made
+    return sites
 
 
 @pytest.fixture(scope="module")

@@ -86,9 +86,11 @@ async def test_pauses_grow_across_restarts(sites: Any, authority: Authority) -> 
     authority.answer = Response("", 503)
     authority.open(sites)
     for sites.ahead_s in range(0, 3600, 60):
-        made = SiteCertificate(sites.service.http_client, sites.folder, authority.address, "a.test")
+        certificate = SiteCertificate(
+            sites.service.http_client, sites.folder, authority.address, "a.test"
+        )
         with pytest.raises(ApiError, match="no usable answer"):
-            await made.renew(is_asked=False)
+            await certificate.renew(is_asked=False)
     assert authority.requests == 4
 
 

@@ -40,7 +40,7 @@ def address(pebble: Pebble, port: int, monkeypatch: Any) -> SiteAddress:
 
 
 def certificate_file(sites: Any) -> Path:
-    [file] = (each for each in sites.folder.glob("site/*.pem") if each.stem != "account")
+    [file] = (path for path in sites.folder.glob("site/*.pem") if path.stem != "account")
     return file
 
 

@@ -39,7 +39,7 @@ class Authority:
         }
 
     def urls(self, *names: str) -> dict[str, str]:
-        return {each: f"{self.origin}/{each}" for each in names}
+        return {name: f"{self.origin}/{name}" for name in names}
 
     def order(self, *authorizations: str) -> Response:
         body = {
@@ -112,13 +112,15 @@ async def test_the_pause_and_text_of_a_refusal_are_limited(
 
 
 async def test_a_certificate_for_another_key_is_not_saved(sites: Any, authority: Authority) -> None:
-    authority.answers |= {each: authority.order() for each in ("newOrder", "finalize", "order")}
+    authority.answers |= {
+        endpoint: authority.order() for endpoint in ("newOrder", "finalize", "order")
+    }
     issued = AUTHORITY.issue_cert("ana.test").cert_chain_pems[0]
     authority.answers["certificate"] = Response(issued.bytes())
     with pytest.raises(ApiError, match="no usable answer"):
         await authority.open(sites).renew(is_asked=True)
     assert "certificate" in authority.asked
-    assert [each.name for each in sites.folder.glob("site/*.pem")] == ["account.pem"]
+    assert [file.name for file in sites.folder.glob("site/*.pem")] == ["account.pem"]
 
 
 async def test_nothing_of_a_challenge_outlasts_its_order(sites: Any, authority: Authority) -> None:
@@ -131,7 +133,7 @@ async def test_nothing_of_a_challenge_outlasts_its_order(sites: Any, authority: 
     with pytest.raises(ApiError, match="not now"):
         await certificate.renew(is_asked=True)
     assert certificate.context_for([ACME_PROTOCOL]) is None
-    assert [each.name for each in sites.folder.glob("site/*.pem")] == ["account.pem"]
+    assert [file.name for file in sites.folder.glob("site/*.pem")] == ["account.pem"]
 
 
 async def test_an_authority_cannot_lead_to_plain_http(sites: Any, authority: Authority) -> None:

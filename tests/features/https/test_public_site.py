@@ -80,14 +80,14 @@ async def test_a_failed_change_keeps_the_site(sites: Any, port: int, monkeypatch
     before = site.status()
     monkeypatch.setitem(sys.modules, "acme.client", None)
     monkeypatch.setattr(files, "write_file", Mock(side_effect=OSError(errno.ENOSPC, "No space")))
-    for words, address in {
+    for message, address in {
         "has expired": own_address(sites.folder, "old.test", port, not_after=yesterday),
         "No space": own_address(sites.folder, "new.test", port),
         "more packages": SiteAddress(
             "a.test", authority=f"https://{HOST}:{port}", agrees_to_terms=True
         ),
     }.items():
-        with pytest.raises(ApiError, match=words):
+        with pytest.raises(ApiError, match=message):
             await site.configure(address)
         assert site.status() == before
         assert await fetch(site.origin)

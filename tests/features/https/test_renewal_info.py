@@ -27,7 +27,7 @@ from lichen.words.words import DAY_S
 HOUR_S = 3600
 KEY = ec.generate_private_key(ec.SECP256R1())
 KEY_ID = bytes.fromhex("69885B6B87464041E1B37B847BA0AE2CDE01C8D4")
-"""That of the example in RFC 9773."""
+"""The authority key identifier of the example in RFC 9773."""
 
 
 def issue(public_key: Any, serial: int) -> bytes:
@@ -84,13 +84,13 @@ class Authority:
         sites = self._sites
         sites.ahead_s = days * DAY_S
         folder = sites.folder / "site"
-        made = SiteCertificate(sites.service.http_client, folder, self.address, "ana.test")
-        await made.load()
-        await made.ask_authority()
-        return made
+        certificate = SiteCertificate(sites.service.http_client, folder, self.address, "ana.test")
+        await certificate.load()
+        await certificate.ask_authority()
+        return certificate
 
     async def is_due(self, *days: float) -> list[bool]:
-        return [(await self.check(each)).is_due for each in days]
+        return [(await self.check(day)).is_due for day in days]
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         response = await self._answer(Request(scope, receive))
@@ -102,7 +102,7 @@ class Authority:
         if name == "dir":
             names = ["newNonce", "newAccount", "newOrder"]
             names += ["renewalInfo"] if self.renewal_info else []
-            return JSONResponse({each: f"{self.origin}/{each}" for each in names})
+            return JSONResponse({name: f"{self.origin}/{name}" for name in names})
         if name == "renewalInfo":
             self.asked += rest
             assert self.renewal_info is not None
@@ -116,7 +116,7 @@ class Authority:
         if name == "finalize":
             csr = x509.load_der_x509_csr(decode((await self._payload(request))["csr"]))
             self.issued.append(issue(csr.public_key(), len(self.issued) + 1))
-        order = {each: f"{self.origin}/{each}" for each in ("finalize", "certificate")}
+        order = {name: f"{self.origin}/{name}" for name in ("finalize", "certificate")}
         return JSONResponse(
             {"status": "valid", "authorizations": [], **order},
             headers={"location": f"{self.origin}/order"},
@@ -142,7 +142,7 @@ async def test_a_running_site_renews_early(sites: Any, authority: Authority, unt
     site = await sites.start()
     await site.configure(authority.address)
     assert (authority.asked, authority.replaced) == ([FIRST], [None])
-    (file,) = (each for each in sites.folder.glob("site/*.pem") if each.stem != "account")
+    (file,) = (path for path in sites.folder.glob("site/*.pem") if path.stem != "account")
     authority.renewal_info = window(-2, -1)
     sites.ahead_s = 13 * HOUR_S
     await until(lambda: read_certificate_id(file) == SECOND)
@@ -197,7 +197,7 @@ async def test_useless_answers_leave_a_third(sites: Any, authority: Authority) -
         JSONResponse({"type": "urn:ietf:params:acme:error:malformed"}, 404),
         window(-1, -2),
         *map(JSONResponse, ([], {}, 1)),
-        *(JSONResponse({"suggestedWindow": each}) for each in windows),
+        *(JSONResponse({"suggestedWindow": window}) for window in windows),
     )
     for day, authority.renewal_info in enumerate(answers):
         assert await authority.is_due(day) == [False]
@@ -245,4 +245,4 @@ def test_the_id_is_that_of_the_rfc(tmp_path: Path) -> None:
 
 def test_moments_are_spread_over_the_window() -> None:
     moments = [choose_moment(f"a.{serial}", 10, 20) for serial in range(200)]
-    assert {int(each) for each in moments} == set(range(10, 20))
+    assert {int(moment) for moment in moments} == set(range(10, 20))

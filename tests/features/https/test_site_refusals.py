@@ -41,7 +41,7 @@ async def test_a_foreign_form_reaches_one_path_of_this_name(sites: Any, port: in
             await browser.get("/arrive", headers=foreign),
             await browser.post("/arrive", headers={**foreign, "host": "elsewhere.test"}),
         ]
-    assert [each.status_code for each in pages] == [200, 403, 403]
+    assert [page.status_code for page in pages] == [200, 403, 403]
 
 
 async def test_pages_are_neither_indexed_nor_framed(sites: Any, port: int) -> None:

@@ -57,32 +57,32 @@ def test_a_decline_outlasts_the_reply_of_somebody_who_is_behind() -> None:
 
 
 def test_an_undelivered_request_expires_with_its_poster() -> None:
-    ends = [after_replies(application_of(BEA), {}, each) for each in (UNTIL_MS, UNTIL_MS + 1)]
-    assert [each.circle.refusal for each in ends] == [None, "expired"]
+    ends = [after_replies(application_of(BEA), {}, now_ms) for now_ms in (UNTIL_MS, UNTIL_MS + 1)]
+    assert [end.circle.refusal for end in ends] == [None, "expired"]
 
 
 @pytest.mark.anyio
 async def test_few_are_asked_and_feeds_are_fetched_privately_after_admission(
     open_peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    told: list[object] = []
+    delivered: list[object] = []
     deliver = Shell.deliver
     redeem = AsyncMock(return_value=msgspec.json.encode(HelperReply("waiting")))
-    monkeypatch.setattr(Shell, "deliver", lambda *given: (told.append(given[1]), deliver(*given)))
+    monkeypatch.setattr(Shell, "deliver", lambda *args: (delivered.append(args[1]), deliver(*args)))
     monkeypatch.setattr(applications, "redeem", redeem)
     monkeypatch.setattr(websites, "find_helpers", AsyncMock(return_value=OTHERS))
 
     def sought() -> set[bool]:
-        events = (each for each in told if isinstance(each, FeedsSought))
-        return {each.is_private for each in events if ANA in each.quotas}
+        events = (event for event in delivered if isinstance(event, FeedsSought))
+        return {event.is_private for event in events if ANA in event.quotas}
 
     async with open_peer("bea", listens=False) as bea:
         monkeypatch.setattr(type(bea.rooms), "join", AsyncMock())
         await bea.publish([{"type": "contact", "contact": OTHERS[0], "blocking": True}])
         application = application_of(bea.keyring.identity)
         await Applications.of(bea).begin(application)
-        asked = {each.args[1].peer for each in redeem.call_args_list}
-        assert asked == {ANA, *OTHERS[1:HELPERS_ASKED_MAX]}
+        asked_peers = {call.args[1].peer for call in redeem.call_args_list}
+        assert asked_peers == {ANA, *OTHERS[1:HELPERS_ASKED_MAX]}
         assert sought() == set()
 
         redeem.return_value = msgspec.json.encode(HelperReply("admitted", ANA))

@@ -38,8 +38,8 @@ def circles(service: Service) -> Any:
 
 
 def members(service: Service, circle: Any) -> tuple[str, ...]:
-    found = circles(service).get(circle.id)
-    return found.members if found else ()
+    held_circle = circles(service).get(circle.id)
+    return held_circle.members if held_circle else ()
 
 
 def is_idle(service: Service) -> bool:
@@ -168,7 +168,7 @@ def test_a_member_invites_while_the_steward_is_away(
             assert (await circles(ben).find(circle.id)).applicants() == [cy.keyring.id]
             assert ben.shell.core.graph.value(cy.keyring.id, steward) == FOLLOWS
             own = ben.store.log.run(ben.keyring.id, 1, 99, 1 << 20)
-            assert sum(b'"invited"' in each.data for each in own) == (not is_private)
+            assert sum(b'"invited"' in message.data for message in own) == (not is_private)
             async with peer("ana") as ana:
                 await link_up(ana, ben)
                 await until(lambda: circles(ana).get(circle.id).applicants() == [cy.keyring.id])
@@ -227,17 +227,17 @@ def test_the_inviter_stops_waiting(
     async def scene() -> None:
         async with peer("ana") as ana, peer("cy") as cy:
             circle = await found(ana, is_private=True)
-            made = await make(ana, circle)
-            await FriendLinks.of(ana).use(made["id"], cy.keyring.id)
+            invite = await make(ana, circle)
+            await FriendLinks.of(ana).use(invite["id"], cy.keyring.id)
             assert FriendLinks.of(ana).awaiting()
             if reason == "revoked":
-                await OfflineClient(ana).call("invite.revoke", made["id"])
+                await OfflineClient(ana).call("invite.revoke", invite["id"])
             elif reason == "blocked":
                 await contact(ana, cy, blocking=True)
             elif reason == "left":
                 await circles(ana).publish({"type": "circle-member", "joined": False}, circle)
             else:
-                later_s = made["expires_s"] + circle_links.AWAITED_S_MAX + 1
+                later_s = invite["expires_s"] + circle_links.AWAITED_S_MAX + 1
                 monkeypatch.setattr(time, "time", lambda: later_s)
             await until(lambda: not FriendLinks.of(ana).awaiting())
             await ana.groups.folded()
@@ -314,7 +314,7 @@ def test_a_link_that_lies(peer: Any, until: Any) -> None:
             await until(lambda: CircleLinks.of(cy).faults)
             assert "does not match" in CircleLinks.of(cy).faults[public.id].message
             assert circles(cy).joined() == []
-            assert [each.id for each in cy.groups.invitations()] == [other.id]
+            assert [invitation.id for invitation in cy.groups.invitations()] == [other.id]
 
     asyncio.run(scene())
 
@@ -330,20 +330,22 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
         assert ana.get("/network/invite?circle=nonsense").status == 404
         assert "ever written" in ana.get(f"/network/invite?circle={segment}").text
         assert ana.post("/network/invite", form | {"circle": segment}).status == 400
-        made = ana.run(
+        created = ana.run(
             "invite", "friend", "--local", "--circle", "<b>mill", "--share-history", "--json"
         )
-        link = json.loads(made.stdout)["link"]
+        link = json.loads(created.stdout)["link"]
 
         refused = cy.run("join", link)
         assert "private circle “<b>Mill”" in refused.stderr
         assert "--yes" in refused.stderr
-        asked = cy.post("/network/connect", {"address": altered(link, creator=lab_feed_id(7))}).text
-        assert "&lt;b&gt;Mill" in asked
-        assert f"/people/{segment_of(lab_feed_id(7))}" in asked
+        confirmation = cy.post(
+            "/network/connect", {"address": altered(link, creator=lab_feed_id(7))}
+        ).text
+        assert "&lt;b&gt;Mill" in confirmation
+        assert f"/people/{segment_of(lab_feed_id(7))}" in confirmation
         assert (
             "Works once"
-            in ana.get(f"/network/invite/{segment_of(json.loads(made.stdout)['id'])}").text
+            in ana.get(f"/network/invite/{segment_of(json.loads(created.stdout)['id'])}").text
         )
 
         assert cy.run("join", link, "--yes").returncode == 0

@@ -94,8 +94,8 @@ class Erlbutt:
             self.send(peer, Answer(event.call, BodyType.JSON, orjson.dumps(self.answers[name])))
         elif name == "room.attendants":
             self.lists[peer] = event.call
-            for each, call in self.lists.items():
-                self.say(each, call, {"type": "state", "ids": [*self.lists]})
+            for attendant, call in self.lists.items():
+                self.say(attendant, call, {"type": "state", "ids": [*self.lists]})
         elif name == "ebt.replicate":
             self.say(peer, event.call, {IDENTITY.id: 2, peer: 0})
         elif name == "tunnel.connect":
@@ -153,8 +153,8 @@ def test_the_code_of_a_room_signs_nothing_and_a_follow_fetches(visit: Any, until
         peer = site.service
         await peer.listen()
         async with room.inviting() as code:
-            asked = await site.post("/network/connect", {"address": code})
-            assert "without following it" in asked.text
+            confirmation = await site.post("/network/connect", {"address": code})
+            assert "without following it" in confirmation.text
             moved = await site.post("/network/connect", {"address": code, "confirmed": "yes"})
             assert "joined the room erlbutt" in (await site.get(moved.headers["location"])).text
             page = await site.get(f"/network/room/{segment_of(IDENTITY.id)}")
@@ -173,9 +173,9 @@ def test_the_code_of_a_room_signs_nothing_and_a_follow_fetches(visit: Any, until
 
 def test_the_command_offers_to_follow_the_room(lichen: Any, client: Any) -> None:
     client.answers["lichen.join"] = {"kind": "room", "peer": IDENTITY.id, "name": "Erl"}
-    told = lichen("join", code_for(8008)).err
-    assert f"lichen follow {IDENTITY.id}" in told
-    assert "each other" not in told
+    stderr = lichen("join", code_for(8008)).err
+    assert f"lichen follow {IDENTITY.id}" in stderr
+    assert "each other" not in stderr
 
 
 def test_a_guest_becomes_a_member(open_peer: Any) -> None:

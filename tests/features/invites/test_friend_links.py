@@ -25,9 +25,9 @@ def test_used_revoked_expired(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -
             open_peer("guest", allows_loopback=True) as guest,
         ):
 
-            async def refused(made: Any, words: str) -> None:
-                with pytest.raises(ApiError, match=words):
-                    await OfflineClient(guest).call("lichen.join", made["link"])
+            async def refused(invite: Any, message: str) -> None:
+                with pytest.raises(ApiError, match=message):
+                    await OfflineClient(guest).call("lichen.join", invite["link"])
 
             with pytest.raises(ApiError, match="no place to meet"):
                 await OfflineClient(host).call("invite.friend")

@@ -94,10 +94,10 @@ async def listening(serve: Serve | GoPeer) -> AsyncIterator[str]:
 
 
 def test_scuttlego_is_joined_and_passes_the_liveness_check(open_peer: Any) -> None:
-    asked = []
+    methods = []
 
     def serve(call: CallReceived) -> tuple[int, object]:
-        asked.append(".".join(call.name))
+        methods.append(".".join(call.name))
         return scuttlego(call)
 
     async def scene() -> None:
@@ -105,8 +105,8 @@ def test_scuttlego_is_joined_and_passes_the_liveness_check(open_peer: Any) -> No
             for _ in range(2):
                 joined: Any = await OfflineClient(peer).call("lichen.join", address)
                 assert joined["kind"] == "peer"
-            assert {"room.metadata", "tunnel.isRoom", "whoami"} <= set(asked)
-            assert asked.count("ebt.replicate") == 1
+            assert {"room.metadata", "tunnel.isRoom", "whoami"} <= set(methods)
+            assert methods.count("ebt.replicate") == 1
             assert not peer.shell.close_reasons
 
     asyncio.run(scene())
@@ -117,13 +117,13 @@ def test_the_refusal_of_a_hyphen_by_go_ssb_room_is_explained(open_peer: Any) -> 
         async with listening(go_ssb_room) as address, open_peer() as peer:
             client = OfflineClient(peer)
             await client.call("lichen.join", address)
-            with pytest.raises(ApiError, match="only letters from a to z and digits") as fault:
+            with pytest.raises(ApiError, match="only letters from a to z and digits") as raised:
                 await client.call("rooms.registerAlias", "", "anna-lena")
-            assert "annalena" in str(fault.value.hint)
+            assert "annalena" in str(raised.value.hint)
             with pytest.raises(ApiError, match="already taken"):
                 await client.call("rooms.registerAlias", "", "taken")
-            made: Any = await client.call("rooms.registerAlias", "", "annalena")
-            assert made["link"] == "https://annalena.room.example"
+            alias: Any = await client.call("rooms.registerAlias", "", "annalena")
+            assert alias["link"] == "https://annalena.room.example"
 
     asyncio.run(scene())
 
@@ -136,12 +136,12 @@ def test_1500_messages_come_from_go_ssb_on_one_connection(open_peer: Any, until:
     go = GoPeer()
     own = SignedFeed(IDENTITY)
     friends = [SignedFeed(generate_identity(bytes([number]) * 32)) for number in range(5)]
-    for each in friends:
-        own.add(follow(each.id))
-    for each in own, *friends:
-        while len(each.messages) < 250:
-            each.add({"type": "post", "text": "Hello"})
-        go.feeds[each.id] = [message.data for message in each.messages]
+    for friend in friends:
+        own.add(follow(friend.id))
+    for writer in own, *friends:
+        while len(writer.messages) < 250:
+            writer.add({"type": "post", "text": "Hello"})
+        go.feeds[writer.id] = [message.data for message in writer.messages]
     feeds = [*go.feeds]
 
     async def scene() -> None:

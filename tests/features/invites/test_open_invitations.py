@@ -358,10 +358,10 @@ async def test_the_commands_open_list_ask_and_end(room: Room) -> None:
     listed = await lichen(ben, "invitation", "list")
     assert listed.stdout.split()[-4:] == ["Mill", "Lane", "Ana", ana.id]
     assert (await json_of(ben, "list"))["steward"] == ana.id
-    asked = await lichen(ben, "invitation", "ask", short_id(ana.id))
-    assert await room.codes() == [asked.stdout.strip()]
+    ended = await lichen(ben, "invitation", "ask", short_id(ana.id))
+    assert await room.codes() == [ended.stdout.strip()]
     requests = await lichen(ana, "poster", "requests", "mill")
-    assert asked.stdout.strip() in requests.stdout
+    assert ended.stdout.strip() in requests.stdout
     assert "Wi-Fi" not in requests.stdout
     assert (await json_of(ben, "ask", "mill"))["state"] == "steward"
 
@@ -390,11 +390,11 @@ async def test_a_request_has_the_typed_name_and_note(room: Room) -> None:
     assert (await room.ana.call("invitation.open", "mill"))["state"] == "open"
     [row] = await ben.call("invitation.nearby")
     assert (row["title"], row["name"], row["steward"]) == ("Mill Lane", "Ana", room.ana.id)
-    asked = await ben.call("invitation.ask", row["id"], {"name": "Benedict", "note": "No. 7"})
+    reply = await ben.call("invitation.ask", row["id"], {"name": "Benedict", "note": "No. 7"})
     await room.codes()
     [request] = await room.ana.call("poster.requests", "mill")
     assert (request["name"], request["note"]) == ("Benedict", "No. 7")
-    assert (request["code"], request["is_nearby"]) == (asked["code"], True)
+    assert (request["code"], request["is_nearby"]) == (reply["code"], True)
 
 
 async def test_a_poster_stays_as_it_is(room: Room) -> None:

@@ -103,8 +103,8 @@ class Street:
                 logs[0].received(f) == logs[1].received(f) for f in (member.id, self.ana.id)
             )
         )
-        for each in self.ana, member:
-            await each.service.circle_feeds.settle()
+        for person in self.ana, member:
+            await person.service.circle_feeds.settle()
 
 
 @pytest.fixture
@@ -239,17 +239,17 @@ async def test_a_member_is_known_only_in_private(
             await befriend(bea.service, link, None, joins_circle=False)
         assert not await duties.describe(bea.peer)
         await street.sync(bea)
-        for each in ana, bea:
-            assert "hosted by" not in await each.reads(f"{street.path}/minutes")
-            assert "hosted by Ana" in await each.reads(street.path + profile)
-            assert "Ana's computer: 1 of 1" in await each.reads(f"/questions/{segment_of(poll)}")
-            face = (await PublicScriptPeer(each.service, APP).faces([bea.id]))[bea.id]
+        for reader in ana, bea:
+            assert "hosted by" not in await reader.reads(f"{street.path}/minutes")
+            assert "hosted by Ana" in await reader.reads(street.path + profile)
+            assert "Ana's computer: 1 of 1" in await reader.reads(f"/questions/{segment_of(poll)}")
+            face = (await PublicScriptPeer(reader.service, APP).faces([bea.id]))[bea.id]
             assert (face.name, face.host) == (None, None)
     assert resolve(ana.peer, ana.id, "@Bea", None, [bea.id]).text == "@Bea"
     assert bea.id in resolve(ana.peer, ana.id, "@Bea", None, [bea.id], is_private=True).text
     for form, is_named in ({}, False), ({"chat": f"/private/{segment_of(bea.id)}"}, True):
-        (found,) = (await ana.browser.post("/suggest", data={"typed": "@be", **form})).json()
-        assert ("Bea" in found["text"] + found["plain"]) == is_named
+        (suggestion,) = (await ana.browser.post("/suggest", data={"typed": "@be", **form})).json()
+        assert ("Bea" in suggestion["text"] + suggestion["plain"]) == is_named
 
     async with person("bea") as bea:  # on her own computer
         await street.connect(bea)
@@ -261,4 +261,4 @@ async def test_a_member_is_known_only_in_private(
         face = (await ana.peer.faces([bea.id]))[bea.id]
         assert (face.name, face.host) == ("Bea", None)
         own = [bea.peer.log.at(bea.id, n + 1) for n in range(bea.peer.log.received(bea.id))]
-        assert all(isinstance(orjson.loads(each.data)["content"], str) for each in own)
+        assert all(isinstance(orjson.loads(message.data)["content"], str) for message in own)

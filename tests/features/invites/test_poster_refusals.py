@@ -119,14 +119,14 @@ async def test_a_number_that_two_requests_have_admits_nobody(lane: Lane) -> None
     first: dict[str, SignedRequest] = {}
     second: dict[str, SignedRequest] = {}
     for number in count():
-        for identity, found in (BEA, first), (CY, second):
+        for identity, by_code in (BEA, first), (CY, second):
             request = sign_request(identity, poster, str(number), "")
-            found[request.code] = request
+            by_code[request.code] = request
         if same := first.keys() & second.keys():
             break
     code = same.pop()
-    for each in first, second:
-        await lane.ask(each[code])
+    for by_code in first, second:
+        await lane.ask(by_code[code])
     with pytest.raises(ApiError, match="Several requests"):
         await lane.admit(code)
 
@@ -143,8 +143,8 @@ async def test_a_full_circle_takes_and_admits_nobody(lane: Lane) -> None:
 
 async def test_an_inner_circle_admits_nobody_after_a_change_of_key(lane: Lane) -> None:
     group = lane.circle.group
-    (made,) = await lane.ana.publish([{"type": "circle", "name": "Inner", "recps": [group]}])
-    inner = Lane(lane.ana, made.key)
+    (founding,) = await lane.ana.publish([{"type": "circle", "name": "Inner", "recps": [group]}])
+    inner = Lane(lane.ana, founding.key)
     await inner.call("poster.make", inner.id)
     await inner.ask(inner.request(BEA))
     await lane.ask(lane.request(CY))
@@ -166,7 +166,7 @@ async def test_no_entry_is_written_before_the_minutes_are_indexed(
 
 
 async def test_keys_go_only_to_present_members_who_are_not_blocked(lane: Lane) -> None:
-    names = {each.id: "Somebody" for each in (BEA, CY, DAN)}
+    names = {identity.id: "Somebody" for identity in (BEA, CY, DAN)}
     await lane.record(add=[*names], names=names)
     await lane.record(remove=[BEA.id])
     await lane.block(CY.id)
@@ -180,11 +180,11 @@ async def test_declines_and_the_page_of_requests_are_limited(
 ) -> None:
     monkeypatch.setattr(posters, "DECLINED_MAX", 1)
     monkeypatch.setattr(admission_page, "SHOWN_MAX", 1)
-    for each in BEA, CY:
-        await lane.ask(lane.request(each))
-        await lane.call("poster.decline", lane.id, [each.id])
+    for identity in BEA, CY:
+        await lane.ask(lane.request(identity))
+        await lane.call("poster.decline", lane.id, [identity.id])
     await lane.ask(lane.request(DAN))
-    assert {each["feed"] for each in await lane.call("poster.requests", lane.id)} == {
+    assert {request["feed"] for request in await lane.call("poster.requests", lane.id)} == {
         BEA.id,
         DAN.id,
     }
@@ -202,14 +202,14 @@ async def test_declines_and_the_page_of_requests_are_limited(
 async def test_an_heir_gets_no_declined_request_and_none_of_an_earlier_poster(lane: Lane) -> None:
     await lane.ask(lane.request(BEA))
     await lane.call("poster.make", lane.id)
-    for each in CY, DAN:
-        await lane.ask(lane.request(each))
+    for identity in CY, DAN:
+        await lane.ask(lane.request(identity))
     await lane.call("poster.decline", lane.id, [CY.id])
     await lane.hand_over()
     await Helper.of(lane.ana).take_steps()
     await lane.circles.folded()
-    sent = [each for each in lane.circles.forwarded(lane.circle) if HEIR.id in each.readers]
-    assert [each.content["signature"] for each in sent] == [lane.request(DAN).signature]
+    sent = [letter for letter in lane.circles.forwarded(lane.circle) if HEIR.id in letter.readers]
+    assert [letter.content["signature"] for letter in sent] == [lane.request(DAN).signature]
 
 
 # Taking requests
@@ -226,10 +226,12 @@ async def test_only_some_answers_are_held(
 ) -> None:
     monkeypatch.setattr(helper, "HOLD_S", 600)
     monkeypatch.setattr(helper, "HELD_MAX", 1)
-    calls = [asyncio.create_task(lane.ask(lane.request(each), "news")) for each in (BEA, CY)]
-    await until(lambda: any(each.done() for each in calls))
+    calls = [
+        asyncio.create_task(lane.ask(lane.request(identity), "news")) for identity in (BEA, CY)
+    ]
+    await until(lambda: any(call.done() for call in calls))
     await lane.call("poster.decline", lane.id, [BEA.id, CY.id])
-    assert {each["state"] for each in await asyncio.gather(*calls)} == {"waiting", "declined"}
+    assert {reply["state"] for reply in await asyncio.gather(*calls)} == {"waiting", "declined"}
 
 
 async def test_a_known_peer_is_never_taken_for_a_poster(
@@ -242,7 +244,7 @@ async def test_a_known_peer_is_never_taken_for_a_poster(
         await lane.record(poster={"id": key, "until": lane.circle.poster.until_ms, "token": ""})
     with monkeypatch.context() as patch:
         patch.setitem(lane.ana.rooms.joined, CY.id, None)
-        expected = [Helper.of(lane.ana).expects(each.id) for each in (stored, BEA, CY, DAN)]
+        expected = [Helper.of(lane.ana).expects(identity.id) for identity in (stored, BEA, CY, DAN)]
     assert expected == [False, False, False, True]
 
 
@@ -307,7 +309,7 @@ async def test_a_newcomer_uses_up_one_invite_to_the_room(
         patch.setitem(lane.ana.rooms.joined, CY.id, Mock(id=CY.id))
         patch.setattr(type(lane.ana.rooms), "new_invite", AsyncMock(side_effect=["first", "next"]))
         replies = [await lane.ask(lane.request(BEA), "invite") for _ in range(2)]
-    assert [each["invite"] for each in replies] == ["first", "first"]
+    assert [reply["invite"] for reply in replies] == ["first", "first"]
 
 
 # Hosts and their members
@@ -345,14 +347,16 @@ async def test_a_newcomer_enters_only_the_circle_that_was_agreed(
         assert not await enter(bea, replace(lane.pending(), creator=CY.id))
         assert bea.groups.all() == []
 
-        told: list[object] = []
+        delivered: list[object] = []
         deliver = Shell.deliver
-        monkeypatch.setattr(Shell, "deliver", lambda *e: (told.append(e[1]), deliver(*e)))
+        monkeypatch.setattr(Shell, "deliver", lambda *e: (delivered.append(e[1]), deliver(*e)))
         await enter_admitted(bea, lane.ana, lane.id, request)
         sought = [
-            each for each in told if isinstance(each, FeedsSought) and lane.own in each.quotas
+            event
+            for event in delivered
+            if isinstance(event, FeedsSought) and lane.own in event.quotas
         ]
-        assert {each.is_private for each in sought} == {True}
+        assert {event.is_private for event in sought} == {True}
 
 
 async def test_an_admission_ends_with_leaving_or_with_time(

@@ -98,13 +98,13 @@ def test_a_newcomer_does_not_follow_a_removed_founder(
 def test_only_somebody_who_is_followed_can_have_a_creator_fetched(
     peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch, is_followed: bool
 ) -> None:
-    named = lab_feed_id(1)
+    creator = lab_feed_id(1)
 
     async def scene() -> None:
         async with peer("ben") as ben, peer("cy") as cy:
             if is_followed:
                 await call(cy, "social.follow", ben.keyring.id)
-            monkeypatch.setattr(ben.groups.memberships, "removed_creator", lambda _group: named)
+            monkeypatch.setattr(ben.groups.memberships, "removed_creator", lambda _group: creator)
             group = await ben.groups.create()
             await ben.groups.invite(group.id, [cy.keyring.id])
             for stored in ben.store.log.run(ben.keyring.id, 1, 3, 1 << 20):
@@ -112,6 +112,6 @@ def test_only_somebody_who_is_followed_can_have_a_creator_fetched(
             await until(cy.groups.invitations)
             cy.groups.memberships.refresh()
             await cy.groups.memberships.caught_up()
-            assert (named in cy.groups.memberships._sought) == is_followed
+            assert (creator in cy.groups.memberships._sought) == is_followed
 
     asyncio.run(scene())

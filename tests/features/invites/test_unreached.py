@@ -49,7 +49,7 @@ def test_the_page_and_the_command_say_why_and_what_to_do(until: Any) -> None:
             await until(lambda: why_unreached(service, pending))
 
         bea._network.step(dial_in_vain)
-        for told in (bea.get(waiting_path(CIRCLE)).text, bea.run("poster", "waiting").stdout):
-            assert UNREACHED in told
-            assert ADVICE in told
-            assert "Waiting for the circle" not in told
+        for text in (bea.get(waiting_path(CIRCLE)).text, bea.run("poster", "waiting").stdout):
+            assert UNREACHED in text
+            assert ADVICE in text
+            assert "Waiting for the circle" not in text

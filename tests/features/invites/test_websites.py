@@ -52,8 +52,8 @@ def test_an_invite_or_an_open_room_is_claimed(path: str) -> None:
 
 
 def test_an_alias_with_a_bare_signature() -> None:
-    found = asyncio.run(look_up(Website(), f"{SITE}/alias/anna"))
-    assert found == Alias("anna", MEMBER.id, PeerAddress(ADDRESS, ROOM))
+    alias = asyncio.run(look_up(Website(), f"{SITE}/alias/anna"))
+    assert alias == Alias("anna", MEMBER.id, PeerAddress(ADDRESS, ROOM))
 
 
 @pytest.mark.parametrize(

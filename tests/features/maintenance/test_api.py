@@ -25,7 +25,7 @@ def parsed(request: Any, records: list[Any]) -> list[Any]:
                 yield record
 
     async def collect() -> list[Any]:
-        return [each async for each in request.stream(Peer())]
+        return [record async for record in request.stream(Peer())]
 
     return asyncio.run(collect())
 
@@ -33,7 +33,7 @@ def parsed(request: Any, records: list[Any]) -> list[Any]:
 def test_the_records_of_a_check_are_told_apart_and_keep_their_json() -> None:
     records = [{"stage": "messages", "count": 1, "total": 2}, {"stage": "aside"}, CHECKED]
     results = parsed(api.Fsck(), records)
-    assert [type(each) for each in results] == [Progress, api.SteppingAside, api.Checked]
+    assert [type(record) for record in results] == [Progress, api.SteppingAside, api.Checked]
     assert to_json(results) == records
 
 

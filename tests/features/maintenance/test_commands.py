@@ -161,14 +161,14 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
 def backups(home: str, tmp_path: Path) -> list[Path]:
     """Two encrypted backups in ``stick``, the newer one last, and their words in ``words``."""
     me = parse_secret_file((Path(home) / "secret").read_bytes())
-    made = []
+    paths = []
     (tmp_path / "words").write_text(" ".join(words_of(me)))
     (tmp_path / "stick").mkdir()
     for now_ms in (1e12, 1.5e12):
         work = EncryptedBackup(Path(home), tmp_path / "stick", me, program="test", now_ms=now_ms)
         list(work.run())
-        made.append(work.path)
-    return made
+        paths.append(work.path)
+    return paths
 
 
 def test_words_restore_the_newest_encrypted_backup(
@@ -195,8 +195,8 @@ def test_the_backup_before_a_damaged_one_is_offered(
 ) -> None:
     os.truncate(backups[1] / "part-0001.lichen", 1000)
     again = tmp_path / "again"
-    words = str(tmp_path / "words")
-    restore = ("restore", str(tmp_path / "stick"), "--home", str(again), "--words", words)
+    words_file = str(tmp_path / "words")
+    restore = ("restore", str(tmp_path / "stick"), "--home", str(again), "--words", words_file)
     ended = lichen(*restore)
     assert ended.code == Exit.DAMAGED
     assert "is cut off" in ended.err

@@ -109,7 +109,7 @@ def test_what_a_check_or_the_doctor_finds_is_remembered(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish([POST] * 20)
-            names = [each.name for each in peer.store.views.progress()]
+            names = [view.name for view in peer.store.views.progress()]
             await asyncio.wrap_future(peer.store.wait_folded(*names))  # no view meets the damage
             spoil(tmp_path / "peer", 7)
             client = OfflineClient(peer)
@@ -120,12 +120,12 @@ def test_what_a_check_or_the_doctor_finds_is_remembered(
             patch = pytest.MonkeyPatch()
             patch.setattr(peer.store.log.__class__, "damage", lambda _log: "page 7")
             for _ in range(2):
-                (found,) = (
-                    each
-                    for each in await OfflineClient(peer).call("lichen.doctor")
-                    if each["check"] == "log"
+                (finding,) = (
+                    finding
+                    for finding in await OfflineClient(peer).call("lichen.doctor")
+                    if finding["check"] == "log"
                 )
-                assert found["verdict"] == "fail"
+                assert finding["verdict"] == "fail"
                 patch.undo()
             assert (await OfflineClient(peer).call("status"))["damage"]
 
@@ -194,7 +194,7 @@ def test_repaired_feed_comes_again_from_a_peer(
 def test_a_message_that_the_disk_has_changed_is_given_to_nobody(
     open_peer: OpenPeer, link_up: Callable[..., Any], until: Callable[..., Any], tmp_path: Path
 ) -> None:
-    """It still parses, and a peer that received it would blame us."""
+    """The damaged message still parses, and a peer that received it would blame us."""
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:

@@ -84,10 +84,10 @@ def wait_until(is_so: Callable[[], bool]) -> None:
 
 def begin(peer: Peer, lichen: Lichen) -> tuple[Any, Any]:
     """Publish something, and return the peer's startup records."""
-    said = peer.wait_for("started"), peer.wait_for("web")
+    records = peer.wait_for("started"), peer.wait_for("web")
     lines = b"".join(b'{"type":"post","text":"number %d"}\n' % n for n in range(POSTS))
     assert lichen("publish", "--home", str(peer.home), stdin=lines).code == Exit.DONE
-    return said
+    return records
 
 
 def test_a_healthy_peer_is_not_interrupted(peer: Peer, lichen: Lichen) -> None:
@@ -152,8 +152,10 @@ def test_what_a_peer_cannot_read_is_reported_with_the_command_that_repairs_it(
     assert "lichen fsck --heal" in fault["hint"]
     assert lichen("status", *home, "--json").lines[0]["damage"] == "the database is damaged"
     assert "Repair it with: lichen fsck --heal" in lichen("status", *home).out
-    (found,) = (each for each in lichen("doctor", *home, "--json").lines if each["check"] == "log")
-    assert (found["verdict"], "lichen fsck --heal" in found["remedy"]) == ("fail", True)
+    (finding,) = (
+        finding for finding in lichen("doctor", *home, "--json").lines if finding["check"] == "log"
+    )
+    assert (finding["verdict"], "lichen fsck --heal" in finding["remedy"]) == ("fail", True)
     ended = lichen("fsck", "--heal", *home, "--json")
     assert ended.code == Exit.PARTLY_DONE, ended
     assert ended.lines[0] == {"stage": "aside"}, "it is known to be damaged: nobody looks first"

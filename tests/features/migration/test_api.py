@@ -32,6 +32,6 @@ def test_a_report_neither_gains_nor_loses_members(record: Any) -> None:
             yield record
 
     async def collect() -> list[Any]:
-        return [each async for each in api.ImportFile("/log").stream(Peer())]
+        return [record async for record in api.ImportFile("/log").stream(Peer())]
 
     assert to_json(asyncio.run(collect())) == [record]

@@ -131,7 +131,7 @@ def test_a_file_in_a_code_page_is_refused_with_its_name(
             data = [western.encode("cp1252"), other.encode("cp1251")]
             report = await import_lines(calls, tmp_path / "log", data)
             assert report["accepted"] == 0
-            first, second = (each["reason"] for each in report["rejected"])
+            first, second = (rejection["reason"] for rejection in report["rejected"])
             assert "iconv -f windows-1252" in first
             assert "save the file as UTF-8" in second
 
@@ -154,7 +154,7 @@ def test_a_bad_message_that_spans_lines_is_reported_by_its_first(
             report = await import_lines(calls, tmp_path / "log", [text.encode()])
             assert (report["accepted"], report["refused"]) == (2, 1)
             first = text[: text.index(damaged)].count("\n") + 1
-            assert [each["line"] for each in report["rejected"]] == [first]
+            assert [rejection["line"] for rejection in report["rejected"]] == [first]
 
     asyncio.run(run())
 
@@ -186,8 +186,10 @@ def test_bad_lines_are_reported_with_their_number_and_reason(
             ]
             report = await import_lines(calls, tmp_path / "log", lines)
             assert report["accepted"] == 5
-            assert {2, 3, 4, 5, 6, 7, 9, 10} == {each["line"] for each in report["rejected"]}
-            reasons = {each["reason"] for each in report["rejected"]}
+            assert {2, 3, 4, 5, 6, 7, 9, 10} == {
+                rejection["line"] for rejection in report["rejected"]
+            }
+            reasons = {rejection["reason"] for rejection in report["rejected"]}
             assert "the signature does not match the author and the text" in reasons
             assert report["refused"] == len(report["rejected"])
 
@@ -268,12 +270,12 @@ def test_signatures_of_a_file_are_checked_behind_and_reported(
                 status = await calls.call("status")
                 assert (status["messages"], status["unaudited"]) == (100, 99)
                 assert status["audit"]["behind"] == 99
-                (found,) = [
+                (description,) = [
                     finding["words"]
                     for finding in await calls.call("lichen.doctor")
                     if finding["check"] == "signatures"
                 ]
-                assert found.startswith("99 messages are waiting")
+                assert description.startswith("99 messages are waiting")
             await asyncio.wrap_future(calls._service.store.wait_audited())
             status = await calls.call("status")
             assert (status["unaudited"], status["audit"]) == (0, None)
@@ -416,7 +418,7 @@ def test_views_wait_on_request(open_calls: OpenCalls, author: MakeAuthor, tmp_pa
             views = (await calls.call("status"))["views"]
             assert max(view["total"] - view["folded"] for view in views) > 0
         async with open_calls() as calls:
-            found = calls.source("messagesByType", {"type": "post", "keys": False})
-            assert len([value async for value in found]) == 1500
+            posts = calls.source("messagesByType", {"type": "post", "keys": False})
+            assert len([value async for value in posts]) == 1500
 
     asyncio.run(run())

@@ -56,9 +56,9 @@ class OldFolder:
 
     def publish(self, count: int = 1, at: float = 1.5e12) -> None:
         for _ in range(count):
-            made = ClassicFormat().create(b'{"type":"old"}', ME, self.state, 1e12)
-            self.state = FeedState(made.sequence, made.key)
-            members = (made.key.encode(), made.data, at)
+            message = ClassicFormat().create(b'{"type":"old"}', ME, self.state, 1e12)
+            self.state = FeedState(message.sequence, message.key)
+            members = (message.key.encode(), message.data, at)
             self.append(b'{"key":"%b","value":%b,"timestamp":%r}' % members)
 
     def add_blob(self, data: bytes, damage: bytes = b"") -> BlobId:
@@ -69,8 +69,8 @@ class OldFolder:
         return blob_id_from_bytes(digest)
 
     def importing(self, service: Any, **options: Any) -> Any:
-        asked = {"path": str(self.path), **options}
-        return OfflineClient(service).source("lichen.importFile", asked)
+        request = {"path": str(self.path), **options}
+        return OfflineClient(service).source("lichen.importFile", request)
 
     async def imported(self, service: Any, **options: Any) -> Any:
         return [record async for record in self.importing(service, **options)][-1]
@@ -158,19 +158,19 @@ def test_programs_continue_after_the_times_of_receipt_that_they_know(
     old: OldFolder, open_peer: Any
 ) -> None:
     at = 1.5e12
-    for each in (at, at, at + 2 / 1001, 9e15, 7.0, at + 5 + 1 / 3, at + 9):
-        old.publish(at=each)
+    for received_ms in (at, at, at + 2 / 1001, 9e15, 7.0, at + 5 + 1 / 3, at + 9):
+        old.publish(at=received_ms)
 
     async def scene() -> None:
         async with open_peer(identity=ME) as service:
             for _ in range(2):
                 await old.imported(service)
             source = OfflineClient(service).source
-            times = [each["timestamp"] async for each in source("createLogStream", {})]
+            times = [message["timestamp"] async for message in source("createLogStream", {})]
             assert times == sorted(set(times))
             assert (times[0], times[2], times[5]) == (at, at + 2 / 1001, at + 5 + 1 / 3)
             rest = source("createLogStream", {"gt": times[5]})
-            assert [each["timestamp"] async for each in rest] == [at + 9]
+            assert [message["timestamp"] async for message in rest] == [at + 9]
             assert not service.store.log.earlier_ms
 
     asyncio.run(scene())
@@ -211,9 +211,9 @@ def test_linked_blobs_raise_the_quota_and_no_command_changes_the_original(
     old: OldFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, open_peer: Any
 ) -> None:
     def state() -> object:
-        found = {path: path.stat() for path in old.path.rglob("*")}
+        stats = {path: path.stat() for path in old.path.rglob("*")}
         return secret.stat().st_ctime_ns, {
-            path: (each.st_mode, each.st_mtime_ns) for path, each in found.items()
+            path: (stat.st_mode, stat.st_mtime_ns) for path, stat in stats.items()
         }
 
     async def scene() -> None:
@@ -260,7 +260,7 @@ def test_the_blobs_of_another_program_are_read_and_never_changed(
     old: OldFolder, tmp_path: Path
 ) -> None:
     folder = old.path / "blobs"
-    kept = old.add_blob(b"1")
+    intact = old.add_blob(b"1")
     removed = old.add_blob(b"2")
     damaged = old.add_blob(b"3", b"!")
     old.add_blob(b"4", b"!")
@@ -272,12 +272,12 @@ def test_the_blobs_of_another_program_are_read_and_never_changed(
     for blob in (removed, damaged):
         with pytest.raises(BlobMissing):
             blobs.read(blob)
-    assert (blobs.read(kept), blobs.read(blobs.add(b"3", 1))) == (b"1", b"3")
+    assert (blobs.read(intact), blobs.read(blobs.add(b"3", 1))) == (b"1", b"3")
     assert run_command(old.path, "whoami").stdout.strip() == ME.id
     run_command(old.path, "fsck", "--heal")
     assert run_command(old.path, "backup", str(tmp_path / "copy")).returncode == 0
-    for each in (folder, tmp_path / "copy" / "blobs"):
-        assert Blobs.open(each).sizes().keys() == {kept, damaged}
+    for blob_folder in (folder, tmp_path / "copy" / "blobs"):
+        assert Blobs.open(blob_folder).sizes().keys() == {intact, damaged}
     assert {path: path.stat().st_mtime_ns for path in [folder, *folder.rglob("*")]} == before
     second = run_command(tmp_path / "second", "import", str(old.path))
     assert (second.returncode, "already keeps its data" in second.stderr) == (6, True)
@@ -311,7 +311,7 @@ def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_
 
     async def scene() -> None:
         async with open_peer(listens=False) as service:
-            saved = {each.address for each in service.store.local.addresses()}
+            saved = {row.address for row in service.store.local.addresses()}
             assert saved == set(map(address, (1, 2, 5)))
             assert (service.hops_max, service.rooms.find("").name) == (1, "Hall")
             setting = service.store.local.setting

@@ -32,12 +32,14 @@ class Trip:
         self.bundle = folder / "bundle"
 
     async def run(self, who: Any, method: str, **options: Any) -> Any:
-        asked = {"path": str(self.bundle), **options}
-        return [each async for each in OfflineClient(who).source(f"lichen.{method}", asked)][-1]
+        request = {"path": str(self.bundle), **options}
+        return [record async for record in OfflineClient(who).source(f"lichen.{method}", request)][
+            -1
+        ]
 
     async def make(self, **options: Any) -> Any:
-        asked: Any = {"path": str(self.clock), "force": True}
-        await OfflineClient(self.reader).call("lichen.makeClock", asked)
+        request: Any = {"path": str(self.clock), "force": True}
+        await OfflineClient(self.reader).call("lichen.makeClock", request)
         return await self.run(
             self.maker, "makeBundle", clock=str(self.clock), force=True, **options
         )
@@ -72,16 +74,16 @@ def test_one_trip_brings_all_within_hops_and_blocks(travel: Any, author: Any) ->
         people = near, far, hostile, blocked, blocked_later = [author(n) for n in range(1, 6)]
         near.write(1, contact(far.id))
         hostile.write(1, contact(trip.reader.keyring.id, "blocking"))
-        for each in people:
-            each.write(2)
-            trip.maker.shell.ingested(trip.maker.store.ingest(each.after(0)).result(), None)
-        await trip.maker.publish([contact(each.id) for each in people if each is not far])
+        for person in people:
+            person.write(2)
+            trip.maker.shell.ingested(trip.maker.store.ingest(person.after(0)).result(), None)
+        await trip.maker.publish([contact(person.id) for person in people if person is not far])
         await trip.reader.publish([contact(blocked.id, "blocking"), contact(hostile.id)])
         assert (await trip.make())["feeds"] == 3
         await trip.reader.publish([contact(blocked_later.id, "blocking")])
         read = await trip.read()
         assert (read["accepted"], read["duplicates"], read["unwanted"]) == (7, 0, 2)
-        assert [trip.reader.store.log.audited(each.id) for each in people] == [3, 0, 0, 0, 0]
+        assert [trip.reader.store.log.audited(person.id) for person in people] == [3, 0, 0, 0, 0]
         assert (await trip.read())["duplicates"] == 7
         assert (await trip.make())["messages"] == 0
         await trip.maker.publish([contact(trip.reader.keyring.id, "blocking")])
@@ -113,11 +115,11 @@ def test_what_truncation_lost_comes_with_the_next_bundle(travel: Any) -> None:
         blob = await trip.post(PICTURE)
         await trip.make()
         trip.bundle.write_bytes(trip.bundle.read_bytes()[:-5000])
-        with pytest.raises(ApiError, match="cut off") as fault:
+        with pytest.raises(ApiError, match="cut off") as raised:
             await trip.read()
-        assert fault.value.slug == "partly-done"
-        made = await trip.make()
-        assert (made["messages"], made["blobs"]) == (0, 1)
+        assert raised.value.slug == "partly-done"
+        report = await trip.make()
+        assert (report["messages"], report["blobs"]) == (0, 1)
         await trip.read()
         assert await trip.reader.blobs.read(blob) == PICTURE
 
@@ -148,7 +150,7 @@ def test_altered_and_added_things_are_not_kept(travel: Any) -> None:
         )
         read = await trip.read()
         assert (read["accepted"], read["refused"], read["blobsRefused"]) == (1, 2, 1)
-        assert [each["sequence"] for each in read["rejected"]] == [2]
+        assert [rejection["sequence"] for rejection in read["rejected"]] == [2]
         assert trip.reader.store.blobs.count == 0
 
     travel(scene)
@@ -176,11 +178,11 @@ def test_a_bundle_for_somebody_else_or_another_network(travel: Any, open_peer: A
 def test_a_bundle_that_is_given_up_leaves_no_file(travel: Any) -> None:
     async def scene(trip: Trip) -> None:
         await trip.post(PICTURE)
-        asked: Any = {"path": str(trip.bundle), "recipient": trip.reader.keyring.id}
-        steps: Any = OfflineClient(trip.maker).source("lichen.makeBundle", asked)
+        request: Any = {"path": str(trip.bundle), "recipient": trip.reader.keyring.id}
+        steps: Any = OfflineClient(trip.maker).source("lichen.makeBundle", request)
         await anext(steps)
         await steps.aclose()
-        assert {each.name for each in trip.bundle.parent.iterdir()} == {"maker", "reader"}
+        assert {path.name for path in trip.bundle.parent.iterdir()} == {"maker", "reader"}
 
     travel(scene)
 

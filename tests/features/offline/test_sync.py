@@ -22,17 +22,17 @@ async def follow(who: Service, whom: Service) -> None:
 
 
 def know(who: Service, whom: Any, address: str = "") -> None:
-    place = events.Address(address or whom.listeners.addresses()[0], whom.keyring.id)
-    who.shell.deliver(events.AddressAdded(place))
+    known_address = events.Address(address or whom.listeners.addresses()[0], whom.keyring.id)
+    who.shell.deliver(events.AddressAdded(known_address))
 
 
 async def sync(who: Service, **goal: Any) -> Any:
-    return [each async for each in OfflineClient(who).source("lichen.sync", goal)][-1]
+    return [report async for report in OfflineClient(who).source("lichen.sync", goal)][-1]
 
 
 def states(report: Any, *peers: Service) -> list[str]:
-    found = {each["id"]: each["state"] for each in report["peers"]}
-    return [found[peer.keyring.id] for peer in peers]
+    state_by_id = {entry["id"]: entry["state"] for entry in report["peers"]}
+    return [state_by_id[peer.keyring.id] for peer in peers]
 
 
 def test_it_catches_up_and_reports_each_peer(open_peer: Any) -> None:
@@ -95,11 +95,11 @@ def test_a_room_is_no_replica_and_a_dial_after_it_is_waited_for(
 
 def test_two_peers_that_sync_with_each_other_both_end(open_peer: Any, link_up: Any) -> None:
     async def scene() -> None:
-        async with open_peer("a") as one, open_peer("b") as other:
-            await follow(one, other)
-            await follow(other, one)
-            await link_up(one, other)
-            for report in await asyncio.gather(sync(one), sync(other, peers=[one.keyring.id])):
+        async with open_peer("a") as peer, open_peer("b") as other:
+            await follow(peer, other)
+            await follow(other, peer)
+            await link_up(peer, other)
+            for report in await asyncio.gather(sync(peer), sync(other, peers=[peer.keyring.id])):
                 assert (report["outcome"], report["isTimedOut"]) == ("done", False)
 
     asyncio.run(scene())
@@ -114,7 +114,7 @@ def test_what_was_sent_but_not_stored_is_no_replica(
             await me.publish([POST])
             monkeypatch.setattr("lichen.gossip.state.CoreState.ingest", lambda *_arguments: None)
             know(me, friend)
-            await until(lambda: any(each.sent for each in me.shell.core.exchanges()))
+            await until(lambda: any(exchange.sent for exchange in me.shell.core.exchanges()))
             report = await sync(me, timeout=0.5)
         assert states(report, friend) == ["behind"]
         assert (report["outcome"], report["isTimedOut"]) == ("partly-done", True)

@@ -31,8 +31,8 @@ def test_a_misspelt_member_does_not_remove_the_only_modem() -> None:
 
 
 def test_zero_is_a_setting_and_null_is_none() -> None:
-    given = {"device": "127.0.0.1:1", "bitrate": 1200, "duty": 0, "keyingMs": 0, "baud": None}
-    setup = parse_setup(api.AddRadio.parse([given]))
+    options = {"device": "127.0.0.1:1", "bitrate": 1200, "duty": 0, "keyingMs": 0, "baud": None}
+    setup = parse_setup(api.AddRadio.parse([options]))
     assert (setup.duty, setup.keying_ms, setup.baud) == (0, 0, api.BAUD)
 
 

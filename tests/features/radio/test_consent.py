@@ -37,8 +37,8 @@ def test_the_latest_choice_counts(open_peer: Any, author: Any) -> None:
     async def run() -> None:
         async with open_peer(listens=False) as peer:
             running = Consents(peer.store)
-            for signs, each in authors.items():
-                for message in write(each, signs):
+            for signs, writer in authors.items():
+                for message in write(writer, signs):
                     await peer.context.ingest([message], verifies_all=True)
                     running.read()
             await asyncio.wrap_future(peer.store.wait_folded("index"))

@@ -92,7 +92,7 @@ def test_advice_for_a_low_bit_rate_and_a_long_backlog(visit: Any) -> None:
             await Radios.of(site.service).add(Setup("127.0.0.1:1", bitrate, 1))
             assert ("exact count" in (await site.get("/network/radio")).text) == (bitrate == 300)
         texts = [Waiting(site.own, count, 0, "budget").describe(WORDS, 9) for count in (3, 40)]
-        assert ["bundle" in each for each in texts] == [False, True]
+        assert ["bundle" in text for text in texts] == [False, True]
 
     visit(scene)
 

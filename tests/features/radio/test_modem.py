@@ -125,17 +125,17 @@ def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def terminal(tmp_path: Path) -> Iterator[Terminal]:
-    made = Terminal(tmp_path)
-    yield made
-    made.unplug()
+    terminal = Terminal(tmp_path)
+    yield terminal
+    terminal.unplug()
 
 
 @pytest.fixture
 def server() -> Iterator[Server]:
     with reserve_port() as port:
-        made = Server(port)
-        yield made
-        made.unplug()
+        server = Server(port)
+        yield server
+        server.unplug()
 
 
 @pytest.fixture(

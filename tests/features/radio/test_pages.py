@@ -20,11 +20,11 @@ def test_forms_set_up_a_modem_and_give_consent(visit: Any) -> None:
         assert "0 of 36 seconds" in (await site.get(PATH)).text
         assert "127.0.0.1:1" in (await site.get("/network")).text
         await site.post(PATH, MODEM | {"duty": "1", "listenOnly": "yes"})
-        assert [each["duty"] for each in (await site.call("lichen.radio"))["modems"]] == [0]
+        assert [modem["duty"] for modem in (await site.call("lichen.radio"))["modems"]] == [0]
         for act in ("allow", "allow", "withdraw", "remove"):
             assert (await site.post(PATH, MODEM | {"act": act})).status_code == 303
         assert await site.call("lichen.radio") == {"isAllowed": False, "modems": []}
-        assert [each["allowed"] for each in site.own_messages()] == [True, False]
+        assert [content["allowed"] for content in site.own_messages()] == [True, False]
         page = await site.get(f"/message/{segment_of(site.service.store.log.at(site.own, 1).key)}")
         assert "allowed their messages on radio" in page.text
 

@@ -38,8 +38,8 @@ ALLOW: Any = {"type": "radio", "allowed": True}
 
 @pytest.fixture
 def air() -> Iterator[Air]:
-    with closing(Air()) as made:
-        yield made
+    with closing(Air()) as air:
+        yield air
 
 
 async def call(peer: Service, method: str, *args: Any) -> Any:
@@ -135,7 +135,7 @@ def test_with_a_call_sign_a_feed_waits_at_what_is_encrypted(
             inside = {"type": "quote", "of": "QUJD" * 20 + ".box"}
             await a.publish([ALLOW, POST | {"recps": [a.keyring.id]}, POST, inside])
             assert (await plug(a, call="dl1abc-7"))["encrypted"] == 2
-            assert all(kiss.split_header(each)[1] == "DL1ABC-7" for each in air.sent)
+            assert all(kiss.split_header(frame)[1] == "DL1ABC-7" for frame in air.sent)
             await plug(b)
 
             async def withheld() -> Any:
@@ -330,8 +330,8 @@ def test_the_budget_survives_a_kill_a_new_name_and_a_restore(
 
     def check_saved(frame: bytes) -> None:
         spent = json.loads((home / ledger.FILE).read_bytes())["spent"][air.device]
-        used = sum(airtime_of(each, channel) for each in (*air.sent, frame))
-        unaccounted.append(used - sum(each for _, each in spent))
+        used = sum(airtime_of(sent_frame, channel) for sent_frame in (*air.sent, frame))
+        unaccounted.append(used - sum(airtime for _, airtime in spent))
 
     unaccounted: list[float] = []
     air.on_frame = check_saved
@@ -350,7 +350,7 @@ def test_the_budget_survives_a_kill_a_new_name_and_a_restore(
 
     asyncio.run(until(is_used_up))
     peer.end()
-    used = sum(airtime_of(each, channel) for each in air.sent)
+    used = sum(airtime_of(frame, channel) for frame in air.sent)
     assert 0.12 < used <= 0.36
     assert max(unaccounted) < 1e-9
     lichen("radio", "remove")
@@ -394,7 +394,7 @@ def test_a_private_message_that_was_on_air_does_not_wait(
             await follow(b, a.keyring.id)
             letter = POST | {"recps": [a.keyring.id, b.keyring.id]}
             withdrawal = ALLOW | {"allowed": False}
-            _, sent, _, kept = await a.context.publish([ALLOW, letter, withdrawal, letter])
+            _, sent, _, withheld = await a.context.publish([ALLOW, letter, withdrawal, letter])
             assert a.peer_for("").delivery(sent.key).state == "waiting"
             await plug(b)
             await plug(a)
@@ -402,7 +402,7 @@ def test_a_private_message_that_was_on_air_does_not_wait(
             await call(a, "lichen.removeRadio", "")
         async with open_peer("a") as a:
             peer = a.peer_for("")
-            states = [peer.delivery(each.key).state for each in (sent, kept)]
+            states = [peer.delivery(message.key).state for message in (sent, withheld)]
             assert states == ["on-its-way", "waiting"]
             visit: Any = SimpleNamespace(peer=peer, words=words_for("en"))
             assert DeliveryTexts(visit).state(sent)["text"] == "Sent by radio"

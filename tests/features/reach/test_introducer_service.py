@@ -34,19 +34,19 @@ def contact(feed: str, **members: object) -> Any:
     return {"type": "contact", "contact": feed, "following": True, **members}
 
 
-async def befriend(one: Service, other: Service) -> None:
-    await one.publish([contact(other.keyring.id)])
-    await other.publish([contact(one.keyring.id)])
+async def befriend(service: Service, other: Service) -> None:
+    await service.publish([contact(other.keyring.id)])
+    await other.publish([contact(service.keyring.id)])
 
 
-def source(one: Service, other: Service) -> str | None:
+def source(service: Service, other: Service) -> str | None:
     """Return how one peer is connected with another."""
-    peers = one.shell.core.snapshot().peers
-    return next((each.source for each in peers if each.peer == other.keyring.id), None)
+    peers = service.shell.core.snapshot().peers
+    return next((link.source for link in peers if link.peer == other.keyring.id), None)
 
 
 def errors(service: Service) -> set[str | None]:
-    return {each.last_error for each in service.shell.core.snapshot().addresses}
+    return {address.last_error for address in service.shell.core.snapshot().addresses}
 
 
 @pytest.fixture
@@ -77,9 +77,9 @@ def test_friends_meet_and_part(trio: Any, until: Any) -> None:
 
             ida.shell.deliver(events.HopsChanged(0))  # it no longer carries their messages
             posts = [{"type": "post", "text": "x" * 7000}] * (4 * WINDOW_BYTES // 7000)
-            for one, other in ((ana, ben), (ben, ana)):
-                key = (await one.publish(posts))[-1].key
-                await until(lambda at=other, key=key: at.store.log.get(key))
+            for sender, receiver in ((ana, ben), (ben, ana)):
+                key = (await sender.publish(posts))[-1].key
+                await until(lambda at=receiver, key=key: at.store.log.get(key))
             assert Reach.of(ida).introducer.status().used_bytes > 8 * WINDOW_BYTES
 
             await ida.publish([contact(ben.keyring.id, following=False)])
@@ -157,11 +157,11 @@ async def attend(ida: Service, *authors: Any) -> AsyncIterator[list[Caller]]:
     """Yield bare connections of people who follow each other and the introducer."""
     Reach.of(ida).introducer.set_limit(PLENTY)
     callers = []
-    for each in authors:
-        await ida.publish([contact(each.id)])
-        for feed in (ida.keyring.id, *(other.id for other in authors if other is not each)):
-            await ida.context.ingest(each.write(1, contact(feed)))
-        caller = await Caller(each.identity).connect(ida.addresses()[0])
+    for attendee in authors:
+        await ida.publish([contact(attendee.id)])
+        for feed in (ida.keyring.id, *(other.id for other in authors if other is not attendee)):
+            await ida.context.ingest(attendee.write(1, contact(feed)))
+        caller = await Caller(attendee.identity).connect(ida.addresses()[0])
         offer = await caller.called("lichen.introduce")
         caller.perform(SendItems(offer.call, BodyType.JSON, [b"[]"]))
         await caller.take(offer.call)
@@ -206,7 +206,9 @@ def test_bytes_for_a_full_socket_wait_apart_and_arrive(open_peer: Any, author: A
     async def scene() -> None:
         async with open_peer() as ida, attend(ida, author(1), author(2)) as (sender, slow):
             near, far = await sender.tunnel_to(slow)
-            (link,) = [each for each in ida.shell._connections if each.peer == slow.id]
+            (link,) = [
+                connection for connection in ida.shell._connections if connection.peer == slow.id
+            ]
             link.pause_writing()
             sender.send(near, b"last words")
             sender.perform(EndCall(near))

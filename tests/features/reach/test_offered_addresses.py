@@ -44,13 +44,13 @@ def every_way(service: Service) -> list[str]:
 
 
 def saved(service: Service) -> set[str]:
-    return {each.address for each in service.store.local.addresses()}
+    return {row.address for row in service.store.local.addresses()}
 
 
 async def link_of(service: Service, **options: Any) -> str:
-    made: Any = await OfflineClient(service).call("invite.friend", options)
-    assert made["short_link"] == ""
-    return str(made["link"])
+    invite: Any = await OfflineClient(service).call("invite.friend", options)
+    assert invite["short_link"] == ""
+    return str(invite["link"])
 
 
 def addresses_in(text: str) -> list[str]:
@@ -210,10 +210,12 @@ def test_page_and_command_say_what_is_needed(monkeypatch: pytest.MonkeyPatch) ->
         monkeypatch.setattr(addresses.Addresses, "offered", (onion,))
         assert "no place to meet" not in ana.get("/network/invite").text
         circle = segment_of(ana.publish({"type": "circle", "name": "Lane"}).key)
-        made = ana.post("/network/invite", {"place": "public", "days": "7", "circle": circle})
+        invite_page = ana.post(
+            "/network/invite", {"place": "public", "days": "7", "circle": circle}
+        )
         for text in (ONION, "works through Tor", "Lane"):
-            assert text in made.text
-        assert ana.get(f"{made.path}/code.svg").status == 200
+            assert text in invite_page.text
+        assert ana.get(f"{invite_page.path}/code.svg").status == 200
         printed = ana.run("invite", "friend", "--direct")
         assert addresses_in(printed.stdout) == [onion]
         assert "works through Tor" in printed.stderr

@@ -45,8 +45,8 @@ def _no_usual_controls(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 def offer(methods: str, cookie: Path | None = None) -> bytes:
-    named = f' COOKIEFILE="{cookie.as_posix()}"' if cookie else ""
-    return f"250-PROTOCOLINFO 1\r\n250-AUTH METHODS={methods}{named}\r\n".encode() + OK
+    cookie_field = f' COOKIEFILE="{cookie.as_posix()}"' if cookie else ""
+    return f"250-PROTOCOLINFO 1\r\n250-AUTH METHODS={methods}{cookie_field}\r\n".encode() + OK
 
 
 class MockTor:
@@ -374,9 +374,9 @@ def test_a_copy_waits_for_its_owner_and_a_backup_has_no_key(open_peer: Any, tmp_
     backup = Backup(tmp_path / "peer", tmp_path / "backup", has_secret=True, program="", now_ms=0)
     list(backup.run())
     key = (tmp_path / "peer" / ONION_KEY_FILE).read_bytes().strip()
-    files = [each for each in (tmp_path / "backup").rglob("*") if each.is_file()]
+    files = [path for path in (tmp_path / "backup").rglob("*") if path.is_file()]
     assert files
-    assert not any(key in each.read_bytes() for each in files)
+    assert not any(key in file.read_bytes() for file in files)
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from lichen.api.tokens import create_token
 def test_a_token_for_public_data_learns_nothing_of_the_ways(visit: Any) -> None:
     async def scene(site: Any) -> None:
         await site.call("lichen.setReach", {"way": "mapping", "on": True})
-        words = "This starts when your Lichen runs."
-        assert words in (await site.get("/network")).text
+        notice = "This starts when your Lichen runs."
+        assert notice in (await site.get("/network")).text
         token, _ = await create_token(site.service.store.local, "public", 0, ["read"])
         site.browser.cookies.clear()
         for path in (
@@ -20,7 +20,7 @@ def test_a_token_for_public_data_learns_nothing_of_the_ways(visit: Any) -> None:
         ):
             answer = await site.get(path, {"authorization": f"Bearer {token}"})
             assert not answer.is_server_error
-            assert words not in answer.text, path
+            assert notice not in answer.text, path
 
     visit(scene)
 

@@ -274,8 +274,8 @@ class Peer:
         async with asyncio.timeout(30):
             while True:
                 state = await self._changed.get()
-                found = {name: getattr(state, name) for name in wanted}
-                if state.state != "trying" and found == wanted:
+                actual = {name: getattr(state, name) for name in wanted}
+                if state.state != "trying" and actual == wanted:
                     return state
 
     def outcome(self, **wanted: object) -> WayState:
@@ -395,7 +395,7 @@ def test_the_renewal_is_due_at_half_of_a_sensible_lifetime(
 
     async def run() -> list[float]:
         async with Peer().running():
-            return await until(lambda: [each for each in waits if 1 <= each < 1000])
+            return await until(lambda: [wait_s for wait_s in waits if 1 <= wait_s < 1000])
 
     assert asyncio.run(run()) == [wait_s]
 

@@ -36,8 +36,8 @@ class StandIn:
 
     async def __call__(self, context: Context, port: int, report: Report) -> None:
         self.steps.append("begun")
-        place = NetAddress(f"11.77.0.{len(self.steps)}", port, context.keyring.id, None, "net")
-        report(WayState("ready", (encode_address(place),), "pcp"))
+        address = NetAddress(f"11.77.0.{len(self.steps)}", port, context.keyring.id, None, "net")
+        report(WayState("ready", (encode_address(address),), "pcp"))
         if self.faults:
             self.faults -= 1
             raise KeyError("a bug")
@@ -87,8 +87,12 @@ def test_a_choice_without_a_running_peer_holds_from_the_next_start(
         async with opened(tmp_path) as service:
             assert not Reach.of(service).status().chosen()
         async with opened(tmp_path, listens=False) as service:
-            told = await switch(service, "mapping")
-            assert (told["isChosen"], told["state"], told["cause"]) == (True, "off", "not-running")
+            status = await switch(service, "mapping")
+            assert (status["isChosen"], status["state"], status["cause"]) == (
+                True,
+                "off",
+                "not-running",
+            )
         assert way.steps == []
         async with opened(tmp_path) as service:
             await until(lambda: Reach.of(service).addresses.offered)
@@ -189,7 +193,7 @@ def test_a_proxy_leaves_only_the_onion(tmp_path: Path, way: StandIn) -> None:
         {"way": "onion", "on": True, "passwordFile": "relative"},
         {"way": "onion", "on": True, "passwordFile": "/a\0b"},
         {"way": "onion", "on": True, "passwordFile": "/" + "a" * 5000},
-        *({"way": "introducer", "on": True, "limit": each} for each in (0, -1, "0", "much", [])),
+        *({"way": "introducer", "on": True, "limit": limit} for limit in (0, -1, "0", "much", [])),
     ],
 )
 def test_a_faulty_choice_changes_nothing(tmp_path: Path, choice: Any) -> None:
@@ -208,11 +212,13 @@ def test_a_peer_imports_no_way_that_is_not_chosen(tmp_path: Path) -> None:
         "import sys, lichen.daemon; from lichen.cli.main import run; "
         f"assert run(['status', '--home', {str(tmp_path)!r}]) == 0; print(*sys.modules)"
     )
-    found = subprocess.run(
+    process = subprocess.run(
         (sys.executable, "-c", script), check=True, capture_output=True, text=True
     )
-    assert "lichen.features.reach.reach" in found.stdout.split()
-    assert not {each.partition(":")[0] for each in reach.WAYS.values()} & {*found.stdout.split()}
+    assert "lichen.features.reach.reach" in process.stdout.split()
+    assert not {target.partition(":")[0] for target in reach.WAYS.values()} & {
+        *process.stdout.split()
+    }
 
 
 @pytest.mark.parametrize(

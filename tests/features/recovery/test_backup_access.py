@@ -46,6 +46,6 @@ def test_somebody_elses_backup_is_listed_and_stops_nothing(
     other.mkdir()
     deny(monkeypatch, other)
     arrival = comeback.add_backup(comeback.Arrival(ANA), saved.stick)
-    assert [each.path for each in arrival.candidates] == [arrival.backup, other]
+    assert [candidate.path for candidate in arrival.candidates] == [arrival.backup, other]
     assert arrival.candidates[0].own_sequence == 1
     assert "Bea" in saved.restore()

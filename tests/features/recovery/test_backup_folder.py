@@ -13,7 +13,7 @@ from lichen.system import shell
 def test_a_second_stick_is_named_with_the_command_that_chooses_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    home, first, second = (tmp_path / each for each in ("home", "stick", name))
+    home, first, second = (tmp_path / folder_name for folder_name in ("home", "stick", name))
     drives = [second]
     monkeypatch.setattr(backup_folder, "find_drives", lambda: drives)
     home.mkdir()

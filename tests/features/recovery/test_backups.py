@@ -49,8 +49,8 @@ class Owner:
         await self.call("publish", {"type": "post", "text": "hello"})
 
     async def finding(self) -> tuple[str, str]:
-        (found,) = (e for e in await self.call("lichen.doctor") if e["check"] == "backups")
-        return found["verdict"], f"{found['words']} {found['remedy']}"
+        (finding,) = (e for e in await self.call("lichen.doctor") if e["check"] == "backups")
+        return finding["verdict"], f"{finding['words']} {finding['remedy']}"
 
 
 Scene = Callable[[Owner], Awaitable[None]]
@@ -81,14 +81,14 @@ def play(open_peer: Any, stick: Path, monkeypatch: pytest.MonkeyPatch) -> Callab
 
 
 def days_of(folder: Path, identity: Any = OWN) -> list[float]:
-    found = [each for each in find_backups(folder) if each.belongs_to(identity)]
-    return sorted((each.created_ms / 1000 - NOON) / DAY_S for each in found)
+    backups = [backup for backup in find_backups(folder) if backup.belongs_to(identity)]
+    return sorted((backup.created_ms / 1000 - NOON) / DAY_S for backup in backups)
 
 
 def test_one_is_made_on_each_calendar_day_or_week(play: Any) -> None:
     async def scene(owner: Owner) -> None:
-        made = [await owner.tick(day) for day in (0, 0.25, 0.75, 1.25, 40)]
-        assert made == [True, False, True, False, True]
+        has_backed_up = [await owner.tick(day) for day in (0, 0.25, 0.75, 1.25, 40)]
+        assert has_backed_up == [True, False, True, False, True]
         await owner.backups.choose(None, "weekly")
         assert [await owner.tick(day) for day in (46, 47)] == [False, True]
 
@@ -244,8 +244,8 @@ def test_the_timer_of_a_running_peer_makes_it(
 
     monkeypatch.setattr(backups, "CHECK_S", 0.01)
     play(scene, listens=True, has_lan=False)
-    (made,) = find_backups(stick)
-    list(Verification(made.path, OWN).run())
+    (backup,) = find_backups(stick)
+    list(Verification(backup.path, OWN).run())
 
 
 def test_one_at_a_time_and_a_shutdown_leaves_nothing(
@@ -265,7 +265,7 @@ def test_one_at_a_time_and_a_shutdown_leaves_nothing(
 
     monkeypatch.setattr(parts, "write_parts", endless)
     play(scene)
-    assert [each.name for each in stick.iterdir()] == [backup_folder.MARKER_FILE]
+    assert [path.name for path in stick.iterdir()] == [backup_folder.MARKER_FILE]
     assert not (tmp_path / "peer" / "backup.staging").exists()
 
 
@@ -277,7 +277,7 @@ def test_pruning_deletes_only_the_parts_in_folders_that_lichen_named(
 
     async def scene(owner: Owner) -> None:
         await owner.tick(0)
-        (first,) = (each.path for each in find_backups(stick))
+        (first,) = (backup.path for backup in find_backups(stick))
         for name in ("Documents", "KEEP", f"{first.name} (copy)", f"{first.name[:-8]}00000000"):
             shutil.copytree(first, stick / name)
         part = first / "part-0001.lichen"

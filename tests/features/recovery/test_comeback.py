@@ -56,7 +56,7 @@ def live_with(open_peer: Any, link_up: Any, until: Any) -> Callable[..., Awaitab
             for friend in friends:
                 await friend.publish([follow(ME.id)])
                 await link_up(lost, friend)
-                await until(lambda it=friend: it.store.log.audited(ME.id) == PUBLISHED)
+                await until(lambda peer=friend: peer.store.log.audited(ME.id) == PUBLISHED)
             await friends[0].blobs.wait(public)
             await friends[0].blobs.wait(private)
             await until(lambda: lost.store.log.received(first))
@@ -95,13 +95,13 @@ def test_a_friend_gives_back_the_feed_and_its_blobs(
                 await until(lambda: all(map(back.blobs.size, blobs)))  # nobody has opened a page
                 await until(lambda: back.store.log.received(friend.keyring.id))
                 await asyncio.wrap_future(back.store.wait_folded())
-                found = await read_returned(back)
-                assert (found.sequence, found.follows, found.private) == (PUBLISHED, 1, 1)
-                assert (found.blobs, found.blobs_named) == (2, 2)
-                assert (found.is_guarded, found.asked) == (True, [friend.keyring.id])
-                assert found.newest is not None
-                assert found.newest.text.startswith("The last one")
-                assert found.pubs == {}
+                returned = await read_returned(back)
+                assert (returned.sequence, returned.follows, returned.private) == (PUBLISHED, 1, 1)
+                assert (returned.blobs, returned.blobs_named) == (2, 2)
+                assert (returned.is_guarded, returned.asked) == (True, [friend.keyring.id])
+                assert returned.newest is not None
+                assert returned.newest.text.startswith("The last one")
+                assert returned.pubs == {}
                 await call(back, "conn.disconnect", friend.keyring.id)
                 await until(lambda: not back.shell.core.snapshot().peers)
                 (address,) = (await read_returned(back)).pubs.values()
@@ -121,9 +121,9 @@ def test_a_short_link_leads_through_a_room(
         async with open_peer("friend", allows_loopback=True) as friend:
             await live_with(friend)
             await call(friend, "lichen.join", room.invite())
-            made = await call(friend, "invite.friend")
+            invite = await call(friend, "invite.friend")
             async with open_peer("back", identity=ME, allows_loopback=True) as back:
-                waiting = await call(back, "lichen.join", made["short_link"])
+                waiting = await call(back, "lichen.join", invite["short_link"])
                 await call(friend, "invite.confirm", waiting["code"])
                 await until(lambda: own_requests(back.context)[0].state == "confirmed")
                 assert (back.store.log.received(ME.id), back.shell.is_guarded) == (PUBLISHED, True)
@@ -137,20 +137,20 @@ def test_a_short_link_leads_through_a_room(
 def test_nobody_knows_the_words_of_a_wallet(open_peer: Any, link_up: Any, until: Any) -> None:
     async def scene() -> None:
         async with (
-            open_peer("one") as one,
-            open_peer("other") as other,
+            open_peer("one") as first,
+            open_peer("other") as second,
             open_peer("back", identity=WALLET) as back,
         ):
 
             async def are_unaware(count: int) -> bool:
                 return len((await read_returned(back)).unaware) == count
 
-            for count, stranger in enumerate((one, other), 1):
+            for count, stranger in enumerate((first, second), 1):
                 assert not (await read_returned(back)).is_unknown
                 await link_up(back, stranger)
                 await until(lambda so_many=count: are_unaware(so_many))
-            found = await read_returned(back)
-            assert (found.is_unknown, found.is_guarded, found.newest) == (True, True, None)
+            returned = await read_returned(back)
+            assert (returned.is_unknown, returned.is_guarded, returned.newest) == (True, True, None)
 
     asyncio.run(scene())
 
@@ -170,11 +170,11 @@ def test_a_peer_whose_refusal_crosses_the_request_does_not_keep_the_feed(
         receive(shell, link, event)
 
     async def scene() -> None:
-        async with open_peer("one") as one, open_peer("back", identity=WALLET) as back:
-            await link_up(back, one)
+        async with open_peer("one") as stranger, open_peer("back", identity=WALLET) as back:
+            await link_up(back, stranger)
             await until(lambda: answers)
-            found = await read_returned(back)
-            assert (found.asked, found.unaware) == ([], [one.keyring.id])
+            returned = await read_returned(back)
+            assert (returned.asked, returned.unaware) == ([], [stranger.keyring.id])
 
     held: list[Any] = []
     answers: list[None] = []
@@ -189,10 +189,10 @@ def test_a_sync_counts_the_returned_feed_and_waits_for_the_guard(
     open_peer: Any, live_with: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene() -> None:
-        async with open_peer("one") as one, open_peer("other") as other:
-            await live_with(one, other)
+        async with open_peer("one") as first, open_peer("other") as second:
+            await live_with(first, second)
             async with open_peer("back", identity=ME) as back:
-                goal = Sync(peers=(one.addresses()[0], other.addresses()[0]))
+                goal = Sync(peers=(first.addresses()[0], second.addresses()[0]))
                 *_, last = [report async for report in sync.SyncRun(back, goal).run()]
                 assert (last.sequence, last.replicas) == (PUBLISHED, 2)
                 assert (last.outcome, last.is_guarded) == ("done", False)

@@ -30,7 +30,10 @@ async def note(site: Any, text: str) -> Any:
 
 async def notes(site: Any) -> list[str]:
     await settle(site)
-    return [each["last"]["text"] for each in await site.call("private.conversations", {})]
+    return [
+        conversation["last"]["text"]
+        for conversation in await site.call("private.conversations", {})
+    ]
 
 
 def test_each_move_keeps_all_keys_for_decryption_only() -> None:
@@ -78,7 +81,7 @@ def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
     seed = secrets[0].seed
     for file in filter(Path.is_file, tmp_path.rglob("*")):
         forms = seed, seed.hex().encode(), base64.b64encode(seed[:30])
-        assert not any(each in file.read_bytes() for each in forms), file
+        assert not any(form in file.read_bytes() for form in forms), file
     shutil.rmtree(home.directory)
     asyncio.run(bring_back())
     home.secret.write_text(encode_secret_file(secrets[1]))
@@ -90,19 +93,19 @@ def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
 def test_the_new_key_alone_brings_the_old_messages_back(
     visit: Any, tmp_path: Path, is_old_first: bool
 ) -> None:
-    kept: dict[str, Any] = {}
+    saved: dict[str, Any] = {}
 
     async def lose(site: Any) -> None:
         await note(site, "Old note")
-        kept["old"], kept["new"] = await move(site), site.service.keyring.identity
-        kept["log"] = [*site.service.store.log.between(1, 100)]
+        saved["old"], saved["new"] = await move(site), site.service.keyring.identity
+        saved["log"] = [*site.service.store.log.between(1, 100)]
 
     async def come_back(site: Any) -> None:
-        await hand_over(site.service, kept["new"])
+        await hand_over(site.service, saved["new"])
         await site.reopen()
-        old = kept["old"].id
+        old = saved["old"].id
         for feed in (old, site.own) if is_old_first else (site.own, old):
-            raw = [RawMessage(feed, e.sequence, e.data) for e in kept["log"] if e.author == feed]
+            raw = [RawMessage(feed, e.sequence, e.data) for e in saved["log"] if e.author == feed]
             await site.service.context.ingest(raw, verifies_all=True)
             await settle(site)
             is_missing = not site.service.store.log.received(old)
@@ -124,7 +127,7 @@ def test_files_of_the_old_identity_are_never_evicted(visit: Any) -> None:
         for blob in public, private:
             blobs.set_mark(blob, None)  # as if they had come back from a friend
         await move(site)
-        kinds = [each.kind for each in survey(site.service.context)]
+        kinds = [entry.kind for entry in survey(site.service.context)]
         assert sorted(kinds) == ["own", "private"]
 
     visit(scene)

@@ -35,8 +35,8 @@ def test_an_existing_key_replaces_an_unused_one_and_waits_for_its_feed(visit: An
         assert (site.own, site.service.shell.is_guarded) == (OTHER.id, True)
         assert site.service.store.local.setting("canary") == 1
         assert (await site.get("/settings")).status_code == 200, "the browser is still signed in"
-        (kept,) = site.service.home.directory.glob("secret.unused-*")
-        assert kept.read_bytes() == unused
+        (unused_file,) = site.service.home.directory.glob("secret.unused-*")
+        assert unused_file.read_bytes() == unused
 
     visit(scene)
 
@@ -55,7 +55,7 @@ def test_only_a_new_key_replaces_one_that_has_published(visit: Any) -> None:
         await site.reopen()
         assert (await site.call("publish", POST))["value"]["author"] == OTHER.id
         assert site.service.store.log.received(old) == 2
-        assert [each.name for each in site.service.home.directory.glob("secret*")] == ["secret"]
+        assert [file.name for file in site.service.home.directory.glob("secret*")] == ["secret"]
 
     visit(scene)
 
@@ -112,24 +112,24 @@ def test_a_change_with_a_backup_finishes_after_an_interruption_at_any_step(
 ) -> None:
     home = Home(tmp_path / "site")
     backup = tmp_path / "backup"
-    told = {}
+    saved = {}
 
     async def save(site: Any) -> None:
         await site.call("publish", POST)
-        told["blob"] = await site.service.blobs.add(b"picture")
-        told["identity"] = site.service.keyring.identity
+        saved["blob"] = await site.service.blobs.add(b"picture")
+        saved["identity"] = site.service.keyring.identity
         async for _ in back_up(home.directory, BackUp(str(backup))):
             pass
 
     async def stage(site: Any) -> None:
         list(Restore(backup, incoming_folder(home)).run())
-        await hand_over(site.service, told["identity"], has_backup=True)
+        await hand_over(site.service, saved["identity"], has_backup=True)
 
     async def check(site: Any) -> None:
-        assert (site.own, site.own_messages()) == (told["identity"].id, [POST])
+        assert (site.own, site.own_messages()) == (saved["identity"].id, [POST])
         assert site.service.shell.is_guarded
         assert site.service.store.pause is None
-        assert site.service.store.blobs.size(told["blob"]) == len(b"picture")
+        assert site.service.store.blobs.size(saved["blob"]) == len(b"picture")
 
     visit(save)
     shutil.rmtree(home.directory)
@@ -139,9 +139,9 @@ def test_a_change_with_a_backup_finishes_after_an_interruption_at_any_step(
         if not _is_interrupted(copy.directory, last, monkeypatch):
             break
         handover.finish_handover(copy.directory)
-        assert load_identity(copy) == told["identity"]
+        assert load_identity(copy) == saved["identity"]
         facts = read_facts(copy.directory / "log.db")
-        assert (facts.feed, facts.own_sequence) == (told["identity"].id, 1)
+        assert (facts.feed, facts.own_sequence) == (saved["identity"].id, 1)
         assert not (copy.directory / handover.INCOMING_FOLDER).exists()
     assert last > 20
     visit(check)

@@ -147,14 +147,14 @@ class Life:
             await service.close()
 
     def _check(self, folder: Folder, message: Message) -> None:
-        place = message.author, message.sequence
+        position = message.author, message.sequence
         if not folder.may_sign_after(message.previous):
-            self.faults.append("used sequence" if place in self._used else "signed too early")
+            self.faults.append("used sequence" if position in self._used else "signed too early")
         if not (self._is_owner_acting or folder.is_confirmed or folder.signed):
             self.faults.append("signed by itself")
         self.counts["by the owner" if self._is_owner_acting else "by itself"] += 1
         folder.signed.add(message.key)
-        self._used.add(place)
+        self._used.add(position)
 
     async def _careless_duty(self, peer: Peer) -> None:
         """Publish as an app would that knows of no guard."""
@@ -197,7 +197,7 @@ class Life:
         async with self._meet(()) as me:
             await asyncio.sleep(self._rng.uniform(0, 0.1))
             await asyncio.wrap_future(
-                me.store._submit(lambda: saved.update({each: each.read_bytes() for each in files}))
+                me.store._submit(lambda: saved.update({file: file.read_bytes() for file in files}))
             )
         for file, data in saved.items():
             file.write_bytes(data)
@@ -270,7 +270,7 @@ class Life:
             await OfflineClient(me).call("lichen.move", chosen)
         async with self._open() as me:
             new = me.keyring.id
-            self._used |= {(new, each + 1) for each in range(me.store.log.received(new))}
+            self._used |= {(new, index + 1) for index in range(me.store.log.received(new))}
         self.folders[-1] = Folder(me.home.directory, me.keyring.identity, is_confirmed=True)
         for friend in self._friends:
             await friend.publish([{"type": "contact", "contact": new, "following": True}])

@@ -19,7 +19,7 @@ from lichen.store.errors import StoreWriteFailed
 from lichen.store.local import Local
 from lichen.store.log import LogWriter
 
-ANA, BO, CY, DI = (generate_identity(bytes([each]) * 32).id for each in range(1, 5))
+ANA, BO, CY, DI = (generate_identity(bytes([number]) * 32).id for number in range(1, 5))
 CANARIES = ("Secret name", "secretword", "Secret reason", "Secret group", CY, DI)
 
 
@@ -34,7 +34,7 @@ async def move(call: Any, **choices: Any) -> Any:
 
 
 def public(site: Any) -> list[Any]:
-    return [each for each in site.own_messages() if isinstance(each, dict) and each]
+    return [content for content in site.own_messages() if isinstance(content, dict) and content]
 
 
 def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) -> None:
@@ -59,7 +59,7 @@ def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) ->
         directory = site.service.home.directory
 
         result = await move(site.call)
-        staged = b"".join(each.read_bytes() for each in (directory / "next-identity").iterdir())
+        staged = b"".join(file.read_bytes() for file in (directory / "next-identity").iterdir())
         await site.reopen()
 
         new = site.own
@@ -85,9 +85,9 @@ def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) ->
         assert site.service.store.log.received(old) == last
         assert (await site.call("lichen.lastMove"))["tasks"] == []
         tasks = (await site.call("lichen.lastMove", {"private": True}))["tasks"]
-        assert sorted(each["name"] for each in tasks) == ["Choir", "Secret group"]
-        stored = staged + b"".join(each.read_bytes() for each in directory.glob("local.db*"))
-        assert [each for each in CANARIES if each.encode() in stored] == []
+        assert sorted(task["name"] for task in tasks) == ["Choir", "Secret group"]
+        stored = staged + b"".join(file.read_bytes() for file in directory.glob("local.db*"))
+        assert [canary for canary in CANARIES if canary.encode() in stored] == []
 
     visit(scene)
 
@@ -108,7 +108,7 @@ def test_only_the_previewed_state_is_published(visit: Any) -> None:
         assert public(site) == [follow(ANA)]
         for _ in range(2):
             assert (await site.call("lichen.claimMove"))["isClaimed"]
-        assert [parse_move(site.own, each) for each in public(site)[1:]] == [
+        assert [parse_move(site.own, content) for content in public(site)[1:]] == [
             Move(old, site.own, is_signed=True)
         ]
         log = site.service.store.log
@@ -155,7 +155,7 @@ def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> 
             texts = await service.groups.seal([content])
             await asyncio.wrap_future(service.store.publish(texts, service.keyring.identity, at_ms))
         preview = await preview_move(service, PreviewMove(as_of_ms=2000))
-        assert [(each.kind, each.subject) for each in preview.entries] == [
+        assert [(entry.kind, entry.subject) for entry in preview.entries] == [
             ("block", CY), ("follow", BO), ("follow", ANA),
         ]  # fmt: skip
         old = (await move(site.call, asOfMs=2000))["old"]
@@ -178,14 +178,14 @@ def test_a_forked_and_guarded_feed_moves_and_its_settings_are_left_behind(visit:
         (service.home.directory / "onion.key").write_text("key")
         await asyncio.wrap_future(local.save_guard(is_guarded=True))
         identity = service.keyring.identity
-        place = FeedState(1, first.key)
+        feed_state = FeedState(1, first.key)
         await service.context.ingest(
-            [service.format.create(b'{"type":"post"}', identity, place, 1)]
+            [service.format.create(b'{"type":"post"}', identity, feed_state, 1)]
         )
         await site.reopen()
         assert site.service.store.pause.reason == "fork"
 
-        assert [each["kind"] for each in (await move(site.call, private=True))["tasks"]] == ["room"]
+        assert [task["kind"] for task in (await move(site.call, private=True))["tasks"]] == ["room"]
         await site.reopen()
         service = site.service
         await site.call("publish", {"type": "post", "text": "Here again"})
@@ -203,9 +203,9 @@ def test_the_plan_is_published_once_after_a_failed_write(
 ) -> None:
     works = getattr(*step)
 
-    def fail(self: object, first: object, *rest: object, **named: object) -> Any:
+    def fail(self: object, first: object, *rest: object, **kwargs: object) -> Any:
         if isinstance(first, str) and first != move_state.PLAN:
-            return works(self, first, *rest, **named)
+            return works(self, first, *rest, **kwargs)
         raise StoreWriteFailed("disk full")
 
     async def stage(site: Any) -> None:
@@ -244,7 +244,7 @@ def test_thousands_of_follows_move(visit: Any) -> None:
     feeds = [generate_identity(number.to_bytes(32)).id for number in range(2000)]
 
     async def scene(site: Any) -> None:
-        await site.service.publish([follow(each) for each in feeds])
+        await site.service.publish([follow(feed) for feed in feeds])
         await move(site.call)
         await site.reopen()
         assert site.service.peer_for("").relations() == dict.fromkeys(feeds, 1)

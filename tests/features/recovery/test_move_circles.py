@@ -49,13 +49,17 @@ def join(until: Any) -> Any:
         host: Service, newcomer: Service, circle: str, moved: MoveResult | None = None
     ) -> None:
         choices = {"circle": circle, "shareHistory": True, "local": True}
-        made = await OfflineClient(host).call("invite.friend", choices)
-        await OfflineClient(newcomer).call("lichen.join", made["link"], True)
+        invite = await OfflineClient(host).call("invite.friend", choices)
+        await OfflineClient(newcomer).call("lichen.join", invite["link"], True)
         if moved is not None:
             await until(lambda: moved.new in host.peer_for("").circles.get(circle).applicants())
             await OfflineClient(host).call("social.answerMove", moved.old, moved.new, "accept")
         circles = newcomer.peer_for("").circles
-        await until(lambda: (found := circles.get(circle)) and newcomer.keyring.id in found.members)
+        await until(
+            lambda: (
+                (held_circle := circles.get(circle)) and newcomer.keyring.id in held_circle.members
+            )
+        )
 
     return use_link
 
@@ -94,7 +98,9 @@ def test_a_circle_is_handed_over_offline_and_comes_back(
                 await until(lambda: steward(ben, circle) == ben.keyring.id)
                 assert (await send(ana, GetLastMove())).circles == []
                 for feed in moved.old, moved.new:
-                    saved += b"".join(each.data for each in ana.store.log.run(feed, 1, 99, 1 << 20))
+                    saved += b"".join(
+                        message.data for message in ana.store.log.run(feed, 1, 99, 1 << 20)
+                    )
                 assert (NAME.encode() in saved) != is_private
                 assert (f'"circle":"{circle}'.encode() in saved) != is_private
 
@@ -167,8 +173,8 @@ def test_a_member_without_the_new_key_stops_the_move_before_any_hand_over(
             group = (await send(ana, api.GetCircle(circle))).group
             await until(lambda: ana.groups.keys.status(group).has_changed)
             preview = await send(ana, PreviewMove(private=True))
-            found = {each.id: each.obstacles for each in preview.circles}
-            assert found == {choir: {}, circle: {heir: "lacks-key"}}
+            obstacles = {entry.id: entry.obstacles for entry in preview.circles}
+            assert obstacles == {choir: {}, circle: {heir: "lacks-key"}}
             with pytest.raises(ApiError, match=f"You have not moved, since {NAME}.*new key yet"):
                 await move(ana, {choir: heir, circle: heir})
             assert steward(ana, choir) == ana.keyring.id
@@ -187,9 +193,9 @@ def test_a_member_without_the_new_key_stops_the_move_before_any_hand_over(
 
 async def found_circle(site: Any, *members: Any, name: str = NAME, **changes: Any) -> str:
     circle = (await send(site.service, api.Create(name))).id
-    for each in members:
-        each.write(type="circle-member", circle=circle, joined=True)
-    changes["add"] = [each.id for each in members]
+    for member in members:
+        member.write(type="circle-member", circle=circle, joined=True)
+    changes["add"] = [member.id for member in members]
     await site.service.publish([encode_entry(circle, circle, changes)])
     await site.receive(*members)
     return circle
@@ -206,7 +212,7 @@ def test_the_page_offers_the_members_whom_a_hand_over_can_reach(visit: Any, writ
         await site.service.publish([{"type": "contact", "contact": blocked.id, "blocking": True}])
         await site.receive(left)
         preview = await send(site.service, PreviewMove(private=True))
-        assert [each.candidates for each in preview.circles] == [[cy.id, ben.id], [ben.id]]
+        assert [entry.candidates for entry in preview.circles] == [[cy.id, ben.id], [ben.id]]
         assert f'value="{cy.id}" selected>&lt;b&gt;Cy' in (await site.get(PATH)).text
 
         form = {"digest": preview.digest, f"heir-{circle}": cy.id}
@@ -215,8 +221,8 @@ def test_the_page_offers_the_members_whom_a_hand_over_can_reach(visit: Any, writ
         await site.post(PATH, form | {f"heir-{other}": "nobody"})
         await site.reopen()
         done = (await site.get(f"{PATH}/done")).text
-        for words in "&lt;b&gt;Cy", "is the steward once", "ask any member", "get a circle back":
-            assert words in done
+        for fragment in "&lt;b&gt;Cy", "is the steward once", "ask any member", "get a circle back":
+            assert fragment in done
         assert "ask a member for a link" in done
         assert "<b>Cy" not in done
 
@@ -305,10 +311,13 @@ def test_the_command_offers_each_circle_and_resumes(
         patch.setattr("lichen.features.recovery.handover._stage", fail)
         assert "disk is full" in lichen(*command, "--yes", "--hand-over", "mill", cy.id).err
 
-    asked: list[str] = []
+    questions: list[str] = []
     monkeypatch.setattr(Output, "can_ask", lambda _: True)
-    monkeypatch.setattr(Output, "confirm", lambda _, question: asked.append(question) or True)
+    monkeypatch.setattr(Output, "confirm", lambda _, question: questions.append(question) or True)
     assert "get a circle back" in lichen(*command, "--hand-over", "mill", cy.id).err
-    assert [each.partition(" to ")[0] for each in asked] == ["Hand Choir over", "Move now?"]
+    assert [question.partition(" to ")[0] for question in questions] == [
+        "Hand Choir over",
+        "Move now?",
+    ]
     (result,) = lichen(*command, "--json").lines
-    assert [each["heir"] for each in result["circles"]] == [cy.id, ben.id]
+    assert [entry["heir"] for entry in result["circles"]] == [cy.id, ben.id]

@@ -22,8 +22,8 @@ def test_the_street_knows_a_new_identity_by_the_old_name(
 
     async def ask_to_join(steward: Service, newcomer: Service, circle: str) -> None:
         choices = {"circle": circle, "shareHistory": True, "local": True}
-        made = await OfflineClient(steward).call("invite.friend", choices)
-        await OfflineClient(newcomer).call("lichen.join", made["link"], True)
+        invite = await OfflineClient(steward).call("invite.friend", choices)
+        await OfflineClient(newcomer).call("lichen.join", invite["link"], True)
         await until(
             lambda: newcomer.keyring.id in steward.peer_for("").circles.get(circle).requests
         )
@@ -46,6 +46,6 @@ def test_the_street_knows_a_new_identity_by_the_old_name(
                 faces = await ben.peer_for("").faces([moved.new], circle=circles.get(circle))
                 assert faces[moved.new].name == "Maria Lopez"
                 run = maria.store.log.run(moved.new, 1, 99, 1 << 20)
-                assert all(b"Lopez" not in each.data for each in run)
+                assert all(b"Lopez" not in message.data for message in run)
 
     asyncio.run(scene())

@@ -23,7 +23,7 @@ async def call(service: Service, method: str, **members: Any) -> Any:
 
 async def offered(service: Service, **choices: Any) -> dict[str, bool]:
     preview = await PreviewMove(private=True, **choices).call(OfflineClient(service))
-    return {each.name: each.is_offered for each in preview.repositories}
+    return {repository.name: repository.is_offered for repository in preview.repositories}
 
 
 async def move(service: Service, *repositories: str, claim: bool = True) -> MoveResult:
@@ -68,7 +68,9 @@ def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypat
             heir = (await call(ana, "git.get", repo="open"))["owner"]
             moved = await move(ana, ids["ours"])
             assert moved.new == heir != moved.old
-            assert {each.name for each in moved.repositories if each.is_handed_over} == {
+            assert {
+                repository.name for repository in moved.repositories if repository.is_handed_over
+            } == {
                 "open",
                 "ours",
             }

@@ -38,11 +38,11 @@ def test_no_built_in_type_is_shown_as_it_is_written() -> None:
     assert {"group/join", "git-update"} < types
     with peers(1) as (owner,):
         raw = []
-        for each in sorted(types):
-            key = owner.publish({"type": each}).key
+        for message_type in sorted(types):
+            key = owner.publish({"type": message_type}).key
             newest = newest_own(owner._service.peer_for(""))
             assert newest
             assert newest.key == key
-            if newest.kind == each:
-                raw.append(each)
+            if newest.kind == message_type:
+                raw.append(message_type)
         assert raw == []

@@ -25,9 +25,9 @@ MALLORY = generate_identity(b"m" * 32)
 
 @pytest.fixture
 def own(tmp_path: Path) -> RequestFile:
-    made = RequestFile(Home(tmp_path))
-    made.open()
-    return made
+    request_file = RequestFile(Home(tmp_path))
+    request_file.open()
+    return request_file
 
 
 def forged(own: RequestFile, shares: Any, owner: str = OWNER.id) -> str:
@@ -36,7 +36,7 @@ def forged(own: RequestFile, shares: Any, owner: str = OWNER.id) -> str:
 
 
 def faults(own: RequestFile) -> list[str]:
-    return [each.fault for each in own.collected()[0].helpers]
+    return [helper.fault for helper in own.collected()[0].helpers]
 
 
 def test_a_request_survives_mail(own: RequestFile) -> None:
@@ -73,7 +73,7 @@ def test_answers_survive_a_restart_until_they_are_erased(own: RequestFile, tmp_p
     with pytest.raises(ApiError, match="same as answer 2"):
         again.add(answers[1])
     again.add(answers[0])
-    assert [each.identity for each in again.collected()] == [OWNER]
+    assert [collection.identity for collection in again.collected()] == [OWNER]
     (file,) = tmp_path.iterdir()
     assert not is_exposed(file)
     again.erase()
@@ -87,8 +87,8 @@ def test_a_wrong_answer_and_one_of_another_set_are_named(own: RequestFile) -> No
         == (first := Share.from_mnemonic(shares[0])).identifier
     ):
         pass
-    for each in (replace(first, value=bytes(32)).mnemonic(), other, shares[1], shares[2]):
-        own.add(forged(own, [each]))
+    for share in (replace(first, value=bytes(32)).mnemonic(), other, shares[1], shares[2]):
+        own.add(forged(own, [share]))
     assert "At least one of these answers is wrong" in own.collected()[0].describe()
     own.add(forged(own, [split(OWNER, 2, 2)[0], shares[3]]))
     assert own.collected()[0].identity == OWNER
@@ -100,8 +100,10 @@ def test_only_the_named_id_is_accepted_and_one_answer_counts_once(own: RequestFi
     own.add(forged(own, shares[:1]))
     own.add(forged(own, shares[1:2]))
     own.add(forged(own, shares, MALLORY.id))
-    found = [(each.owner, each.count, each.identity) for each in own.collected()]
-    assert found == [(OWNER.id, 2, None), (MALLORY.id, 1, None)]
+    summaries = [
+        (collection.owner, collection.count, collection.identity) for collection in own.collected()
+    ]
+    assert summaries == [(OWNER.id, 2, None), (MALLORY.id, 1, None)]
 
 
 def test_malformed_and_surplus_answers_are_refused(own: RequestFile) -> None:
@@ -109,14 +111,14 @@ def test_malformed_and_surplus_answers_are_refused(own: RequestFile) -> None:
     for shares, owner in ([], OWNER.id), (["x"], OWNER.id), (7, OWNER.id), ([share], "@x"):
         with pytest.raises(ApiError, match="damaged"):
             own.add(forged(own, shares, owner))
-    for each in split(OWNER, 16, 16)[:ANSWERS_MAX]:
-        own.add(forged(own, [each]))
+    for mnemonic in split(OWNER, 16, 16)[:ANSWERS_MAX]:
+        own.add(forged(own, [mnemonic]))
     with pytest.raises(ApiError, match="too many"):
         own.add(forged(own, [share]))
 
 
 def test_a_share_opens_only_for_its_keeper_and_as_its_owners(own: RequestFile) -> None:
-    content: Any = make_shares(OWNER, [each.id for each in FRIENDS], 2)[0]
+    content: Any = make_shares(OWNER, [friend.id for friend in FRIENDS], 2)[0]
     for keeper, owner, box in (
         (OWNER, OWNER, content["box"]),
         (FRIENDS[1], OWNER, content["box"]),

@@ -37,8 +37,8 @@ def play(open_peer: Any) -> Play:
     async def run(scene: Callable[..., Awaitable[None]]) -> None:
         async with AsyncExitStack() as stack:
             peers = [
-                await stack.enter_async_context(open_peer(str(n), identity=each, listens=False))
-                for n, each in enumerate((OWNER, *FRIENDS[:2]))
+                await stack.enter_async_context(open_peer(str(n), identity=identity, listens=False))
+                for n, identity in enumerate((OWNER, *FRIENDS[:2]))
             ]
             await unguard(*peers)
             await befriend(*peers)
@@ -54,7 +54,7 @@ async def read(service: Any) -> Any:
 
 
 async def states(service: Any) -> list[str]:
-    return [each.state for each in (await read(service)).given.keepers]
+    return [keeper.state for keeper in (await read(service)).given.keepers]
 
 
 async def drill(service: Any) -> Any:
@@ -70,11 +70,11 @@ async def answers(service: Any) -> int:
 
 
 async def notices(service: Any) -> list[str]:
-    return [each.author for each in await shares.share_items(service.peer_for(""), 0)]
+    return [message.author for message in await shares.share_items(service.peer_for(""), 0)]
 
 
 def test_the_choice_of_friends_is_checked() -> None:
-    ids = [each.id for each in FRIENDS]
+    ids = [friend.id for friend in FRIENDS]
     assert [choose_threshold(ids[:count], ids, None) for count in (2, 3, 4, 5)] == [2, 2, 3, 3]
     for keepers, wanted in (ids[:1], None), (ids, 1), (ids, 6), ([*ids, OWNER.id], 2), (ids * 3, 2):
         with pytest.raises(ApiError):
@@ -100,14 +100,14 @@ def test_a_drill_confirms_those_who_answer(play: Play, monkeypatch: pytest.Monke
 
         monkeypatch.setattr(shares, "DRILL_PAUSE_S", -1)
         assert await drill(owner) == [ADA, BEN]
-        given = (await read(owner)).given
-        assert given.confirmed == 0, "an old answer does not count for a new question"
-        assert all(each.answered_at for each in given.keepers)
+        given_shares = (await read(owner)).given
+        assert given_shares.confirmed == 0, "an old answer does not count for a new question"
+        assert all(keeper.answered_at for keeper in given_shares.keepers)
 
         await owner.publish(make_shares(OWNER, [BEN, ADA], 2))
         await carry(owner, ada)
         keepers = (await read(owner)).given.keepers
-        assert [(each.id, each.answered_at) for each in keepers] == [(BEN, None), (ADA, None)]
+        assert [(keeper.id, keeper.answered_at) for keeper in keepers] == [(BEN, None), (ADA, None)]
         assert (len((await read(ada)).kept[0].boxes), await notices(ada)) == (2, [OWNER.id])
 
     play(scene)
@@ -124,8 +124,8 @@ def test_a_proof_needs_the_share_and_is_only_for_its_owner(play: Play) -> None:
         # Ben asks about the owner's share, and then about a copy that he calls his own.
         key = (await read(owner)).given.keepers[0].share
         copy = {**owner.peer_for("").private.get(key).content, "recps": [ADA, BEN]}
-        for asked in (key, (await ben.publish([copy]))[0].key):
-            await ben.publish([encode_letter(Drill(asked), BEN, ADA)])
+        for share_key in (key, (await ben.publish([copy]))[0].key):
+            await ben.publish([encode_letter(Drill(share_key), BEN, ADA)])
             await carry(ben, ada)
             assert await answers(ada) == 0
         await carry(owner, ben)
@@ -156,7 +156,7 @@ def test_strangers_blocks_and_malformed_messages_cause_nothing(play: Play) -> No
         (share, _) = await ben.publish(make_shares(FRIENDS[1], [ADA, OWNER.id], 2))
         await ben.publish([encode_letter(Drill(share.key), BEN, ADA)])
         junk = {"threshold": "2", "share": 1, "signature": [], "recps": [BEN, OWNER.id]}
-        await ben.publish([{**junk, "type": f"recovery-{each}"} for each in ("share", "proof")])
+        await ben.publish([{**junk, "type": f"recovery-{kind}"} for kind in ("share", "proof")])
         await ada.publish([{"type": "contact", "contact": OWNER.id, "blocking": True}])
         await carry(owner, ada, ben)
         assert (await notices(ada), (await read(ada)).kept, await answers(ada)) == ([], [], 0)
@@ -189,8 +189,8 @@ def test_no_method_shows_a_share_and_none_can_be_deleted(play: Play) -> None:
             seen = [await call("lichen.shares"), await call("get", {"id": key, "private": True})]
             assert "verifier" in json.dumps(seen)
             assert value not in json.dumps(seen)
-            files = [each for each in service.home.directory.rglob("*") if each.is_file()]
-            assert not any(value.encode() in each.read_bytes() for each in files)
+            files = [path for path in service.home.directory.rglob("*") if path.is_file()]
+            assert not any(value.encode() in file.read_bytes() for file in files)
 
     play(scene)
 
@@ -215,7 +215,7 @@ def test_a_drill_is_listed_and_not_answered_until_the_keeper_confirms(play: Play
         ada.shell.automatic.hold()
         with automatic():
             assert await answers(ada) == 0
-            assert [each.path for each in await due_duties(ada)] == ["/recovery/shares#kept"]
+            assert [duty.path for duty in await due_duties(ada)] == ["/recovery/shares#kept"]
             await unguard(ada)
             assert (await answers(ada), await due_duties(ada)) == (1, [])
 

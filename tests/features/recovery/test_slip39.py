@@ -18,14 +18,14 @@ CASES = json.loads((Path(__file__).parents[2] / "vectors/slip39/vectors.json").r
 OWNER = generate_identity(bytes(range(32)))
 
 
-@pytest.mark.parametrize("case", CASES, ids=[each["name"].split(".")[0] for each in CASES])
+@pytest.mark.parametrize("case", CASES, ids=[case["name"].split(".")[0] for case in CASES])
 def test_published_vector(case: dict[str, Any]) -> None:
     if case["secret"]:
         assert combine_mnemonics(case["shares"], b"TREZOR").hex() == case["secret"]
     else:
         with pytest.raises(MnemonicError):
             combine_mnemonics(case["shares"], b"TREZOR")
-    keys = {set_of(each) for each in case["shares"]}
+    keys = {set_of(share) for share in case["shares"]}
     for threshold, _ in filter(None, keys):
         assert combine(case["shares"], threshold, OWNER.id) is None
 
@@ -42,9 +42,9 @@ def test_any_three_of_five_give_the_key_and_no_two_do() -> None:
 @pytest.mark.parametrize("places", [(0,), (4,), (0, 2)])
 def test_wrong_shares_are_found_wherever_they_are(places: tuple[int, ...]) -> None:
     shares = split(OWNER, 3, 5)
-    for place in places:
-        shares[place] = replace(Share.from_mnemonic(shares[place]), value=bytes(32)).mnemonic()
-    assert combine(shares, 3, OWNER.id) == (OWNER, {shares[place] for place in places})
+    for index in places:
+        shares[index] = replace(Share.from_mnemonic(shares[index]), value=bytes(32)).mnemonic()
+    assert combine(shares, 3, OWNER.id) == (OWNER, {shares[index] for index in places})
 
 
 def test_shares_that_lichen_would_not_make_belong_to_no_set() -> None:

@@ -20,15 +20,15 @@ TEXT = (
     "crisp where guilt avocado output rely lunch goddess"
 )
 WORDS = TEXT.split()
-IN_COLUMNS = [place for row in range(1, 9) for place in (row, row + 8, row + 16)]
+IN_COLUMNS = [position for row in range(1, 9) for position in (row, row + 8, row + 16)]
 
 
 def numbered(form: str, places: list[int] | range = range(1, 25), words: list[str] = WORDS) -> str:
-    return "".join(form.format(place, words[place - 1]) for place in places)
+    return "".join(form.format(position, words[position - 1]) for position in places)
 
 
-def changed(**words: str) -> str:
-    return " ".join(words.get(word, word) for word in WORDS)
+def changed(**replacements: str) -> str:
+    return " ".join(replacements.get(word, word) for word in WORDS)
 
 
 def refusal(typed: str | bytes) -> ApiError:
@@ -62,7 +62,9 @@ TYPED: dict[str, str | bytes] = {
     "five letters": " ".join(word[:5] for word in WORDS),
     "invisible": "\ufeff" + "\u00a0\u200b".join(WORDS).replace("dino", "dino\u00ad"),
     "turkish": TEXT.upper().replace("I", "\u0130"),
-    "full width": "".join(chr(ord(each) + 0xFEE0) if each > " " else "\u3000" for each in TEXT),
+    "full width": "".join(
+        chr(ord(character) + 0xFEE0) if character > " " else "\u3000" for character in TEXT
+    ),
     "points": numbered("{}. {}\n"),
     "brackets": numbered("({:02}) {} "),
     "no spaces": numbered("{}{}"),
@@ -124,8 +126,8 @@ def test_any_key_returns_from_shortened_words_in_any_order(seed: bytes, order: l
 def test_an_error_says_what_is_wrong_and_quotes_no_word(typed: str | bytes, message: str) -> None:
     error = refusal(typed)
     assert message in error.message
-    told = f"{error!r} {error.words} {error.details!r} {error.__cause__}"
-    assert {*re.findall("[a-z]+", told)} & {*WORDS, "hiar", "rio", "rival"} <= {"two"}
+    error_text = f"{error!r} {error.words} {error.details!r} {error.__cause__}"
+    assert {*re.findall("[a-z]+", error_text)} & {*WORDS, "hiar", "rio", "rival"} <= {"two"}
 
 
 @pytest.mark.parametrize("typo", ["dinosuar", "dniosaur", "d1nosaur", "dinosaurs", "dinsaur"])

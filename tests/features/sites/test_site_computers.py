@@ -47,9 +47,9 @@ async def test_a_hosted_member_cannot_let_a_stranger_in_by_founding_a_circle(
     ana = laptops.ana
     bea = (await ana.join("Bea")).service
     zed = await laptops.start("Zed")
-    made = await OfflineClient(bea).call("circles.create", {"name": "Other", "private": True})
+    created = await OfflineClient(bea).call("circles.create", {"name": "Other", "private": True})
     circles = bea.peer_for("").circles
-    other = await circles.find(made["id"])
+    other = await circles.find(created["id"])
     entry = {"type": "circle", "after": other.last, "add": [feed_of(zed), feed_of(ana)]}
     await circles.publish(entry, other)
     await until(lambda: feed_of(zed) in bea.circle_feeds.needs.fellows)

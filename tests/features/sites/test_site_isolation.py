@@ -154,8 +154,8 @@ async def test_a_take_over_keeps_printed_links_and_asks_for_other_sites(
     dan = await laptops.join("Dan")
     eve = await laptops.join("Eve")
     await ana.ask(circles.NameDeputy(ana.circle, feed_of(dan)))
-    for each in dan, eve:
-        await laptops.open_site(each)
+    for computer in dan, eve:
+        await laptops.open_site(computer)
     printed = (await ana.call("poster.make", ana.circle))["standby_link"]
     await until(lambda: len(circle_at(dan).posters) == 2 and circle_at(dan).poster_hosts())
     assert not await reported(dan, "until you agree")
@@ -169,7 +169,7 @@ async def test_a_take_over_keeps_printed_links_and_asks_for_other_sites(
     assert "Ask to join" in await phone.reads(printed)
 
     async def lists_new_site() -> bool:
-        return dan.origin in [each.origin for each in await eve.ask(ListSites(eve.circle))]
+        return dan.origin in [site.origin for site in await eve.ask(ListSites(eve.circle))]
 
     async def is_asked() -> bool:
         await duties.perform(eve.service.peer_for("circles"))

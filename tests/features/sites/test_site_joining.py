@@ -23,7 +23,9 @@ pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 async def state_of(computer: Street, wanted: str) -> None:
     async def has_state() -> bool:
-        return [each["state"] for each in await computer.call("poster.waiting")] == [wanted]
+        return [application["state"] for application in await computer.call("poster.waiting")] == [
+            wanted
+        ]
 
     await computer.until(has_state)
 
@@ -62,8 +64,8 @@ async def test_the_pages_take_a_typed_poster(laptops: Laptops) -> None:
         edit = {"circle": segment_of(ana.circle), "act": "edit"}
         assert 'value="1" checked' in (await browser.post("/network/connect", data=edit)).text
     await ana.service.peer_for("").circles.folded()
-    [asked] = ana.service.peer_for("").circles.poster_requests(circle_at(ana))
-    assert (asked.name, asked.host, asked.was_here) == ("Dan", None, True)
+    [request] = ana.service.peer_for("").circles.poster_requests(circle_at(ana))
+    assert (request.name, request.host, request.was_here) == ("Dan", None, True)
     assert not ana.host.roster.members
 
     await laptops.stop(dan)
@@ -85,11 +87,11 @@ async def test_a_steward_elsewhere_declines(laptops: Laptops, until: Any) -> Non
 
 async def test_a_personal_link_leads_through_the_site(laptops: Laptops, until: Any) -> None:
     ana = laptops.ana
-    made = await ana.call("invite.friend", {"circle": ana.circle, "shareHistory": True})
+    invite = await ana.call("invite.friend", {"circle": ana.circle, "shareHistory": True})
     dan = await laptops.start("Dan")
-    await dan.call("lichen.join", made["link"], True)
+    await dan.call("lichen.join", invite["link"], True)
     await until(lambda: circle_at(dan) and feed_of(dan) in circle_at(dan).members)
-    known = [each.address for each in dan.service.store.local.addresses()]
+    known = [row.address for row in dan.service.store.local.addresses()]
     assert known == [site_address(ana.origin, feed_of(ana))]
 
     await until(lambda: dan.service.circle_feeds.needs.streets)

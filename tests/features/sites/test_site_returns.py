@@ -26,11 +26,11 @@ async def test_two_stale_sites_do_not_lift_the_guard(
     ana = laptops.ana
     fay = await laptops.join("Fay")
     stale = [await laptops.join(name) for name in ("Dan", "Eve")]
-    for each in stale:
-        await laptops.open_site(each)
+    for computer in stale:
+        await laptops.open_site(computer)
     await until(lambda: all(has_all_of(e, author) for e in stale for author in (ana, fay, *stale)))
-    for each in stale:
-        await laptops.stop(each)
+    for computer in stale:
+        await laptops.stop(computer)
     [newest] = await fay.service.publish([{"type": "post", "text": "Only the host has this."}])
     await until(lambda: has_all_of(ana, fay))
     await laptops.stop(fay)

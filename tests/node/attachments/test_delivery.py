@@ -27,16 +27,16 @@ def test_a_public_and_an_encrypted_picture_arrive(
 ) -> None:
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
-            for one, other in ((anna, bert), (bert, anna)):
-                follow = {"type": "contact", "contact": other.keyring.id, "following": True}
-                await one.publish([follow])
+            for follower, followed in ((anna, bert), (bert, anna)):
+                follow = {"type": "contact", "contact": followed.keyring.id, "following": True}
+                await follower.publish([follow])
             await link_up(anna, bert)
             peer = anna.peer_for("")
             reader = bert.peer_for("")
 
-            shown = await attach(peer, Upload("a.png", picture()), is_private=False)
+            attachment = await attach(peer, Upload("a.png", picture()), is_private=False)
             hidden = await attach(peer, Upload("a.png", picture()), is_private=True)
-            text = shown.markdown("red")
+            text = attachment.markdown("red")
             secret = hidden.markdown("red")
             assert bert.store.blobs.count == 0
             mentions = file_mentions(peer.blobs, text)
@@ -45,8 +45,8 @@ def test_a_public_and_an_encrypted_picture_arrive(
             share_files(peer.blobs, text)
             share_files(peer.blobs, secret)
 
-            await until(lambda: reader.blobs.size(BlobId(shown.link)) == shown.size)
-            data = await reader.blobs.read(BlobId(shown.link))
+            await until(lambda: reader.blobs.size(BlobId(attachment.link)) == attachment.size)
+            data = await reader.blobs.read(BlobId(attachment.link))
             assert data is not None
             assert data.startswith(b"\x89PNG")
             opened = await until(lambda: reader.private.get(sent.key))

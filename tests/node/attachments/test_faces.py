@@ -73,9 +73,9 @@ def test_nothing_but_the_picture_is_left(kind: str, has_alpha: bool) -> None:
                                      if name in image.info})  # fmt: skip
     elif kind != "GIF":
         assert SECRET in data
-    made = face_of(data)
-    face = opened(made)
-    assert SECRET not in made
+    face_data = face_of(data)
+    face = opened(face_data)
+    assert SECRET not in face_data
     assert not [SECRET for value in face.info.values() if SECRET in repr(value).encode()]
     assert not face.getexif()
     assert {"exif", "xmp", "icc_profile", "comment", "XML:com.adobe.xmp"}.isdisjoint(face.info)
@@ -179,10 +179,10 @@ def test_damaged_pictures_are_refused_or_shown(
     sample: bytes, changes: list[tuple[int, int]], cut: int
 ) -> None:
     data = bytearray(sample[: len(sample) - cut])
-    for place, value in changes:
-        data[place % len(data)] = value
+    for offset, value in changes:
+        data[offset % len(data)] = value
     try:
-        made = shrink(bytes(data))
+        face_data = shrink(bytes(data))
     except Exception:  # noqa: BLE001 (any error only ends the scaler's process)
         return
-    assert opened(made).width <= SIDE_PIXELS_MAX
+    assert opened(face_data).width <= SIDE_PIXELS_MAX

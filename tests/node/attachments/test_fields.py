@@ -5,7 +5,7 @@ import pytest
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.fields import SPLIT_MAX, join_fields, split_text
 
-A, B = (blob_id_from_bytes(each * 32) for each in (b"a", b"b"))
+A, B = (blob_id_from_bytes(byte * 32) for byte in (b"a", b"b"))
 
 
 @pytest.mark.parametrize(
@@ -31,9 +31,9 @@ def test_only_links_at_the_end_are_split_off_and_the_text_comes_back_whole(
     text = text.replace("|", "\n")
     typed, files = split_text(text)
     assert typed == (text if words is None else words.replace("|", "\n"))
-    assert [each.label for each in files] == labels
-    form = {"text": typed, "attached": " ".join(each.markdown for each in files)}
-    form |= {f"describe {each.link}": each.label for each in files if each.is_picture}
+    assert [file.label for file in files] == labels
+    form = {"text": typed, "attached": " ".join(file.markdown for file in files)}
+    form |= {f"describe {file.link}": file.label for file in files if file.is_picture}
     assert join_fields(form) == {"text": text}
 
 
@@ -47,6 +47,6 @@ def test_attachments_are_described_removed_or_placed_without_scripts() -> None:
 
 
 def test_more_links_than_a_form_has_fields_for_stay_in_the_text() -> None:
-    links = [f"![]({blob_id_from_bytes(bytes([each]) * 32)})" for each in range(SPLIT_MAX + 1)]
-    words, files = split_text("\n\n".join(links))
-    assert (words, len(files)) == (links[0], SPLIT_MAX)
+    links = [f"![]({blob_id_from_bytes(bytes([number]) * 32)})" for number in range(SPLIT_MAX + 1)]
+    typed, files = split_text("\n\n".join(links))
+    assert (typed, len(files)) == (links[0], SPLIT_MAX)

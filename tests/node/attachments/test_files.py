@@ -94,8 +94,8 @@ def test_odd_names_end_no_link(open_peer: OpenPeer, name: str, markdown: str) ->
     async def scene(service: Service) -> Attachment:
         return await attach(service.peer_for(""), Upload(name, b"%PDF-1"), is_private=False)
 
-    made = with_peer(open_peer, scene)
-    assert made.markdown().replace(made.link, ID) == markdown
+    attachment = with_peer(open_peer, scene)
+    assert attachment.markdown().replace(attachment.link, ID) == markdown
 
 
 def test_a_file_is_signed_and_saved_with_its_name_and_ending(open_peer: OpenPeer) -> None:
@@ -111,9 +111,14 @@ def test_a_file_is_signed_and_saved_with_its_name_and_ending(open_peer: OpenPeer
         peer = service.peer_for("")
         for data in (b"text", b"\xff\xf1 sound"):
             for name, description, label in cases:
-                made = await attach(peer, Upload(name, data), is_private=False)
-                assert file_mentions(peer.blobs, made.markdown(description)) == [
-                    {"link": made.link, "name": label, "type": made.type, "size": len(data)}
+                attachment = await attach(peer, Upload(name, data), is_private=False)
+                assert file_mentions(peer.blobs, attachment.markdown(description)) == [
+                    {
+                        "link": attachment.link,
+                        "name": label,
+                        "type": attachment.type,
+                        "size": len(data),
+                    }
                 ]
 
     with_peer(open_peer, scene)
@@ -126,9 +131,9 @@ def test_a_voice_note_is_sound_although_only_its_end_says_so(
     async def scene(service: Service) -> None:
         peer = service.peer_for("")
         note = mp4(b"soun")
-        made = await attach(peer, Upload("note.m4a", note), is_private=is_private)
-        assert made.markdown().startswith("![audio:note.m4a](")
-        (mention,) = file_mentions(peer.blobs, made.markdown())
+        attachment = await attach(peer, Upload("note.m4a", note), is_private=is_private)
+        assert attachment.markdown().startswith("![audio:note.m4a](")
+        (mention,) = file_mentions(peer.blobs, attachment.markdown())
         assert isinstance(mention, dict)
         assert (mention["type"], mention["size"]) == ("audio/mp4", len(note))
 
@@ -155,18 +160,23 @@ def test_a_public_picture_is_small_plain_and_kept_quiet_until_it_is_shared(
 
     async def scene(service: Service) -> None:
         peer = service.peer_for("")
-        made = await attach(peer, Upload("IMG_2024.jpg", photo), is_private=False)
-        data = await peer.blobs.read(BlobId(made.link))
+        attachment = await attach(peer, Upload("IMG_2024.jpg", photo), is_private=False)
+        data = await peer.blobs.read(BlobId(attachment.link))
         assert data is not None
         assert b"hidden" not in data
         assert Image.open(BytesIO(data)).size == (1600, 800)
         assert service.store.local.pushes() == {}
-        text = made.markdown("Our [new] oven")
+        text = attachment.markdown("Our [new] oven")
         assert file_mentions(peer.blobs, text) == [
-            {"link": made.link, "name": "Our [new] oven", "type": "image/jpeg", "size": len(data)}
+            {
+                "link": attachment.link,
+                "name": "Our [new] oven",
+                "type": "image/jpeg",
+                "size": len(data),
+            }
         ]
         share_files(peer.blobs, text)
-        assert set(service.shell.core._state.blobs.pushes) == {made.link}
+        assert set(service.shell.core._state.blobs.pushes) == {attachment.link}
 
     with_peer(open_peer, scene)
 
@@ -177,22 +187,22 @@ def test_a_private_file_has_a_random_key_and_says_its_type_when_opened(open_peer
     async def scene(service: Service) -> None:
         peer = service.peer_for("")
         files = [await attach(peer, Upload("a.png", picture), is_private=True) for _ in range(2)]
-        one, other = (parse_unbox_link(each.link) for each in files)
-        assert one is not None
-        assert other is not None
-        assert one.key != other.key
-        assert one.target != other.target
-        assert all(each.link.endswith(".boxs") for each in files)
-        boxed = await peer.blobs.read(BlobId(one.target))
+        first, second = (parse_unbox_link(file.link) for file in files)
+        assert first is not None
+        assert second is not None
+        assert first.key != second.key
+        assert first.target != second.target
+        assert all(file.link.endswith(".boxs") for file in files)
+        boxed = await peer.blobs.read(BlobId(first.target))
         assert boxed is not None
         unbox = files[0].link.partition("?unbox=")[2]
-        opened = open_file(boxed, BlobId(one.target), unbox)
+        opened = open_file(boxed, BlobId(first.target), unbox)
         assert opened is not None
         assert media_type(opened) == "image/png"
-        assert open_file(boxed, BlobId(other.target), "x") is None
+        assert open_file(boxed, BlobId(second.target), "x") is None
         (mention,) = file_mentions(peer.blobs, files[0].markdown("red"))
         assert mention == {
-            "link": one.target,
+            "link": first.target,
             "query": {"unbox": unbox},
             "name": "red",
             "type": "image/png",
@@ -208,8 +218,8 @@ def test_a_file_of_exactly_the_limit_and_one_byte_more(
 ) -> None:
     async def scene(service: Service) -> None:
         peer = service.peer_for("")
-        made = await attach(peer, Upload("x", b"%PDF-".ljust(most)), is_private=is_private)
-        (mention,) = file_mentions(peer.blobs, made.markdown())
+        attachment = await attach(peer, Upload("x", b"%PDF-".ljust(most)), is_private=is_private)
+        (mention,) = file_mentions(peer.blobs, attachment.markdown())
         assert isinstance(mention, dict)
         assert mention["size"] == most
         assert mention["type"] == "application/pdf"
@@ -246,9 +256,9 @@ def test_a_file_that_lies_about_its_type_is_saved_not_shown(
     async def scene(service: Service) -> Attachment:
         return await attach(service.peer_for(""), Upload("cat.jpg", data), is_private=False)
 
-    made = with_peer(open_peer, scene)
-    assert made.type == "application/octet-stream"
-    assert made.markdown().startswith("[cat.jpg](")
+    attachment = with_peer(open_peer, scene)
+    assert attachment.type == "application/octet-stream"
+    assert attachment.markdown().startswith("[cat.jpg](")
 
 
 def test_files_of_a_form_stand_below_its_text(open_peer: OpenPeer) -> None:

@@ -55,11 +55,11 @@ SHOWN = {
 
 @pytest.mark.parametrize("name", SHOWN)
 def test_what_browsers_show_is_taken(name: str) -> None:
-    made = shrink_whole(SHOWN[name])
-    image = Image.open(BytesIO(made))
+    shrunk = shrink_whole(SHOWN[name])
+    image = Image.open(BytesIO(shrunk))
     assert image.size == (160, 120)
     assert image.getpixel((20, 20)) == pytest.approx((255, 0, 0), abs=9)
-    assert SECRET not in made
+    assert SECRET not in shrunk
 
 
 @pytest.mark.parametrize("kind", ["JPEG", "TIFF", "WEBP"])
@@ -69,10 +69,10 @@ def test_every_orientation_becomes_upright(kind: str) -> None:
         exif[ORIENTATION] = orientation
         data = saved(kind=kind, exif=exif)
         upright = ImageOps.exif_transpose(Image.open(BytesIO(data)))
-        made = Image.open(BytesIO(shrink_whole(data)))
-        assert made.size == upright.size
-        found, wanted = (list(each.resize((2, 2)).tobytes()) for each in (made, upright))
-        assert found == pytest.approx(wanted, abs=9)
+        shrunk = Image.open(BytesIO(shrink_whole(data)))
+        assert shrunk.size == upright.size
+        actual, wanted = (list(image.resize((2, 2)).tobytes()) for image in (shrunk, upright))
+        assert actual == pytest.approx(wanted, abs=9)
 
 
 def test_a_large_panorama_is_not_decoded_in_full(monkeypatch: pytest.MonkeyPatch) -> None:

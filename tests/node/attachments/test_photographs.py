@@ -66,9 +66,9 @@ def opened(data: bytes) -> Image.Image:
     return image
 
 
-def near(found: object, wanted: tuple[int, ...]) -> bool:
-    assert isinstance(found, tuple)
-    return all(abs(a - b) <= 4 for a, b in zip(found, wanted, strict=True))
+def near(pixel: object, wanted: tuple[int, ...]) -> bool:
+    assert isinstance(pixel, tuple)
+    return all(abs(a - b) <= 4 for a, b in zip(pixel, wanted, strict=True))
 
 
 @pytest.mark.parametrize("kind", ["JPEG", "PNG", "WEBP"])
@@ -138,10 +138,10 @@ def test_a_members_heic_becomes_an_upright_jpeg_without_camera_data() -> None:
     )
     assert b"Camera maker" in heic.getvalue()
     with for_member(Path("bea")):
-        made = asyncio.run(prepare_picture(heic.getvalue()))
-    assert (opened(made).format, opened(made).size) == ("JPEG", (64, 128))
-    assert opened(made).getpixel((20, 20)) == pytest.approx((255, 0, 0), abs=12)
-    assert b"Camera maker" not in made
+        jpeg = asyncio.run(prepare_picture(heic.getvalue()))
+    assert (opened(jpeg).format, opened(jpeg).size) == ("JPEG", (64, 128))
+    assert opened(jpeg).getpixel((20, 20)) == pytest.approx((255, 0, 0), abs=12)
+    assert b"Camera maker" not in jpeg
 
 
 @pytest.mark.parametrize("brand", [b"heic", b"mif1"])

@@ -29,13 +29,13 @@ def opened(data: bytes) -> Image.Image:
 
 def frames(count: int, mode: str = "RGB", side: int = 60) -> list[Image.Image]:
     """Return the frames of a ball that moves over an empty background."""
-    made = []
+    images = []
     for number in range(count):
         image = Image.new(mode, (side, side), (0, 0, 0, 0) if mode == "RGBA" else "white")
         left = number * (side - 20) // count
         ImageDraw.Draw(image).ellipse((left, 20, left + 18, 38), "red")
-        made.append(image)
-    return made
+        images.append(image)
+    return images
 
 
 def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> None:
@@ -44,9 +44,9 @@ def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> Non
     exif = Image.Exif()
     exif[0x0112] = 6  # to be turned by a quarter
     turned = saved(Image.new("RGB", (400, 100)), "JPEG", exif=exif, comment=SECRET)
-    made = shrink_whole(turned)
-    assert opened(made).size == (100, 400)
-    assert SECRET not in made
+    shrunk = shrink_whole(turned)
+    assert opened(shrunk).size == (100, 400)
+    assert SECRET not in shrunk
 
 
 @pytest.mark.parametrize(
@@ -63,8 +63,8 @@ def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> Non
 def test_a_long_picture_stays_wide_enough_to_be_read(
     size: tuple[int, int], kind: str, kept: tuple[int, int]
 ) -> None:
-    made = shrink_whole(saved(Image.new("L", size), kind))
-    assert (opened(made).size, is_tall(made)) == (kept, kept[1] > 1600)
+    shrunk = shrink_whole(saved(Image.new("L", size), kind))
+    assert (opened(shrunk).size, is_tall(shrunk)) == (kept, kept[1] > 1600)
 
 
 def test_a_long_picture_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -77,9 +77,9 @@ def test_all_pages_of_a_scan_arrive_in_their_order_or_none() -> None:
         Image.new(mode, (100, 100 * n)) for n, mode in enumerate(["1", "L", "RGBA"], 1)
     )
     scan = saved(first, "TIFF", save_all=True, append_images=others, description=SECRET.decode())
-    made = shrink_whole(scan)
-    assert SECRET not in made
-    with PdfParser.PdfParser(buf=made) as pdf:
+    shrunk = shrink_whole(scan)
+    assert SECRET not in shrunk
+    with PdfParser.PdfParser(buf=shrunk) as pdf:
         boxes = [pdf.read_indirect(page)[b"MediaBox"] for page in pdf.pages]
     assert [round(height / width) for _, _, width, height in boxes] == [1, 2, 3]
     with pytest.raises(ApiError, match="several pages"):
@@ -96,9 +96,9 @@ def test_the_preview_in_a_tiff_is_no_page() -> None:
 def test_transparency_is_preserved_and_drawings_stay_lossless() -> None:
     image = Image.new("RGBA", (30, 20), (200, 10, 10, 90))
     for kind in ("PNG", "WEBP"):
-        made = opened(shrink_whole(saved(image, kind, lossless=True)))
-        assert made.format == "PNG"
-        assert made.getpixel((3, 3)) == (200, 10, 10, 90)
+        shrunk = opened(shrink_whole(saved(image, kind, lossless=True)))
+        assert shrunk.format == "PNG"
+        assert shrunk.getpixel((3, 3)) == (200, 10, 10, 90)
     full = opened(shrink_whole(saved(Image.new("RGBA", (9, 9), (1, 2, 3, 255)), "PNG")))
     assert (full.mode, full.getpixel((0, 0))) == ("RGB", (1, 2, 3))
     noise = Image.effect_noise((800, 800), 90)
@@ -109,8 +109,8 @@ def test_transparency_is_preserved_and_drawings_stay_lossless() -> None:
 
 @pytest.mark.parametrize("kind", ["BMP", "TIFF"])
 def test_rare_formats_become_common_ones(kind: str) -> None:
-    made = opened(shrink_whole(saved(Image.new("RGB", (9, 9), "blue"), kind)))
-    assert (made.format, made.getpixel((0, 0))) == ("PNG", (0, 0, 255))
+    shrunk = opened(shrink_whole(saved(Image.new("RGB", (9, 9), "blue"), kind)))
+    assert (shrunk.format, shrunk.getpixel((0, 0))) == ("PNG", (0, 0, 255))
 
 
 @pytest.mark.parametrize("kind", ["GIF", "WEBP", "PNG"])
@@ -122,18 +122,18 @@ def test_an_animation_stays_animated(kind: str, mode: str) -> None:
         first, kind, save_all=True, append_images=others, duration=[50, 80, 110, 140, 170, 200],
         loop=0, **more,
     )  # fmt: skip
-    made = opened(shrink_whole(data))
-    assert getattr(made, "n_frames", 1) == 6
-    assert made.info["loop"] == 0
-    shown = [
+    shrunk = opened(shrink_whole(data))
+    assert getattr(shrunk, "n_frames", 1) == 6
+    assert shrunk.info["loop"] == 0
+    timed_frames = [
         (frame.convert("RGBA").copy(), frame.info["duration"])
-        for frame in ImageSequence.Iterator(made)
+        for frame in ImageSequence.Iterator(shrunk)
     ]
-    assert [duration for _, duration in shown] == [50, 80, 110, 140, 170, 200]
-    ground = shown[3][0].getpixel((50, 5))
+    assert [duration for _, duration in timed_frames] == [50, 80, 110, 140, 170, 200]
+    ground = timed_frames[3][0].getpixel((50, 5))
     assert isinstance(ground, tuple)
     assert ground[3] == (0 if mode == "RGBA" else 255)
-    ball = shown[3][0].getpixel((3 * 40 // 6 + 9, 29))
+    ball = timed_frames[3][0].getpixel((3 * 40 // 6 + 9, 29))
     assert isinstance(ball, tuple)
     assert ball[0] > 180
     assert ball[1] < 90
@@ -143,9 +143,9 @@ def test_a_long_animation_is_made_smaller_until_it_fits(monkeypatch: pytest.Monk
     first, *others = [Image.effect_noise((400, 300), 90 + number) for number in range(5)]
     data = saved(first, "GIF", save_all=True, append_images=others, duration=40)
     monkeypatch.setattr(scaler, "BYTES_MAX", 60_000)
-    made = shrink_whole(data)
-    assert len(made) <= 60_000
-    assert getattr(opened(made), "n_frames", 1) == 5
+    shrunk = shrink_whole(data)
+    assert len(shrunk) <= 60_000
+    assert getattr(opened(shrunk), "n_frames", 1) == 5
 
 
 def bomb(side: int) -> bytes:

@@ -42,7 +42,7 @@ async def ask(picture: bytes, member: str = "bea") -> bytes:
 
 def answers(pictures: bytes) -> bytes:
     async def in_turn() -> bytes:
-        return b" ".join([await ask(each) for each in pictures.split()])
+        return b" ".join([await ask(picture) for picture in pictures.split()])
 
     return asyncio.run(in_turn())
 
@@ -84,6 +84,6 @@ def test_one_members_slow_pictures_delay_nobody_else(counter: None) -> None:
     async def scene() -> None:
         slow = [asyncio.create_task(ask(b"slow %d" % number, "eve")) for number in range(3)]
         assert [await ask(b"aa"), await ask(b"bb")] == [b"1", b"2"]
-        assert not any(each.done() for each in slow)
+        assert not any(task.done() for task in slow)
 
     asyncio.run(scene())

@@ -116,10 +116,10 @@ class Attacker:
     async def until(self, is_so: Callable[[], Any]) -> Any:
         """Read until something is true."""
         async with asyncio.timeout(WAIT_S_MAX):
-            while not (found := is_so()):
+            while not (outcome := is_so()):
                 assert not self.is_cut, "the connection has ended"
                 await self.receive()
-        return found
+        return outcome
 
     async def until_cut(self) -> None:
         """Read until the other side has ended the connection."""
@@ -217,7 +217,9 @@ class Siege:
     async def peer(self, attacker: Attacker) -> Any:
         """Return the victim's status entry for an attacker."""
         peers = await self.calls.call("conn.peers")
-        return next((each for each in peers if each["peer"] == attacker.identity.id), None)
+        return next(
+            (connection for connection in peers if connection["peer"] == attacker.identity.id), None
+        )
 
     async def reasons(self) -> Counter[str]:
         """Return for which reasons connections have ended since the siege began."""
@@ -240,9 +242,9 @@ class Siege:
         own = self.honest.keyring.id
         other = self.victim.id
         for _ in range(count):
-            made = await self.calls.call("publish", {"type": "post", "text": "from inside"})
+            published = await self.calls.call("publish", {"type": "post", "text": "from inside"})
             (message,) = await self.honest.publish([{"type": "post", "text": "from outside"}])
-            written = made["value"]["sequence"]
+            written = published["value"]["sequence"]
             await self.until(lambda last=written: self.honest.store.log.received(other) >= last)
             await self.has(own, message.sequence)
 
@@ -269,7 +271,7 @@ class Siege:
         await self.exchange(3)
         status = await self.status()
         honest = self.honest.keyring.id
-        assert honest in {each["peer"] for each in status["network"]["peers"]}
+        assert honest in {connection["peer"] for connection in status["network"]["peers"]}
         assert len(self.honest.shell.core.snapshot().close_reasons) == 0
         assert self.victim.popen.poll() is None
         assert self.victim.err.read_text() == ""

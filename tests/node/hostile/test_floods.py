@@ -148,7 +148,7 @@ def test_ten_thousand_open_streams(name: tuple[str, ...], siege: BeginSiege) -> 
                 await under.exchange()
             await attacker.until_cut()
             reasons = await under.reasons()
-            assert sum(reasons[each] for each in FLOODS) == 1, reasons
+            assert sum(reasons[reason] for reason in FLOODS) == 1, reasons
 
     asyncio.run(run())
 

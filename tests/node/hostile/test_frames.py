@@ -89,7 +89,7 @@ def answer_count(attacker: Any) -> int:
 
 
 def test_longest_frame_arrives_in_small_pieces(siege: BeginSiege) -> None:
-    """Its bytes are buffered only once; then it is dropped as an item of no call."""
+    """The frame's bytes are buffered only once; then it is dropped as an item of no call."""
 
     async def run() -> None:
         async with siege() as under:

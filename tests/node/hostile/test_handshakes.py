@@ -112,7 +112,7 @@ def test_second_connection_with_the_same_key_takes_the_place_of_the_first(
                 previous = following
             await under.counted("replaced", 20)
             peers = await under.calls.call("conn.peers")
-            assert [each["peer"] for each in peers].count(first.identity.id) == 1
+            assert [connection["peer"] for connection in peers].count(first.identity.id) == 1
             await previous.open_ebt()
 
     asyncio.run(run())
@@ -122,7 +122,7 @@ def test_strangers_that_never_say_a_word(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             silent = await asyncio.gather(*(under.befriend() for _ in range(40)))
-            peers = {each["peer"] for each in await under.calls.call("conn.peers")}
+            peers = {connection["peer"] for connection in await under.calls.call("conn.peers")}
             assert {attacker.identity.id for attacker in silent} <= peers
             await under.exchange(3)
 

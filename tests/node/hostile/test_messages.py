@@ -20,11 +20,11 @@ def spoil_signature(data: bytes) -> bytes:
 
 async def ready_to_give(under: Any, *authors: Any) -> Any:
     """Return an attacker whom the victim has asked for the feeds of these authors."""
-    for each in authors:
-        await under.follow(each.id)
+    for writer in authors:
+        await under.follow(writer.id)
     attacker = await (await under.befriend()).open_ebt()
-    for each in authors:
-        await attacker.offer(each.id, len(each.messages) + 5)
+    for writer in authors:
+        await attacker.offer(writer.id, len(writer.messages) + 5)
     return attacker
 
 
@@ -42,7 +42,7 @@ def test_invalid_message_between_valid_ones(siege: BeginSiege, author: MakeAutho
             attacker = await ready_to_give(under, alice, bob)
             damaged = texts(alice)
             damaged[5] = spoil_signature(damaged[5])
-            mixed = [each for pair in zip(damaged, texts(bob), strict=True) for each in pair]
+            mixed = [text for pair in zip(damaged, texts(bob), strict=True) for text in pair]
             await attacker.items(*mixed)
             await under.has(bob.id, 10)
             await under.has(alice.id, 5)
@@ -61,14 +61,14 @@ def test_one_wrong_signature_after_another(siege: BeginSiege, author: MakeAuthor
     async def run() -> None:
         async with siege() as under:
             authors = [author(10 + n) for n in range(10)]
-            for each in authors:
-                each.write(1)
+            for writer in authors:
+                writer.write(1)
             attacker = await ready_to_give(under, *authors)
-            await attacker.items(*(spoil_signature(texts(each)[0]) for each in authors))
+            await attacker.items(*(spoil_signature(texts(writer)[0]) for writer in authors))
             await attacker.until_cut()
             await under.counted("invalid-messages")
-            for each in authors:
-                assert await under.received(each.id) == 0
+            for writer in authors:
+                assert await under.received(writer.id) == 0
 
     asyncio.run(run())
 
@@ -85,7 +85,7 @@ def test_members_and_numbers_that_no_message_has(siege: BeginSiege, author: Make
             ]
             odd += [good | {"author": other} for other in ("", "@x.ed25519", 7, None, {}, "@" * 99)]
             odd += [{}, {"author": mallory.id}, {"sequence": 1}]
-            await attacker.items(*(json.dumps(each).encode() for each in odd))
+            await attacker.items(*(json.dumps(payload).encode() for payload in odd))
             deep = b'{"author":"%s","sequence":1,"content":' % mallory.id.encode()
             await attacker.items(deep + b"[" * 50_000 + b"]" * 50_000 + b"}")
             await attacker.items(deep + b'{"a":' * 50_000)

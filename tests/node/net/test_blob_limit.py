@@ -24,17 +24,17 @@ def test_a_large_file_reaches_only_a_friend_with_a_raised_limit(
             open_peer("cleo") as cleo,
         ):
             upload = Upload("large.zip", LARGE)
-            with pytest.raises(ApiError, match=r"the limit is 5\.\d MB") as fault:
+            with pytest.raises(ApiError, match=r"the limit is 5\.\d MB") as raised:
                 await attach(cleo.peer_for(""), upload, is_private=is_private)
-            assert "blob_limit" in str(fault.value.hint)
-            made = await attach(anna.peer_for(""), upload, is_private=is_private)
-            link, _, key = made.link.partition("?unbox=")
+            assert "blob_limit" in str(raised.value.hint)
+            attachment = await attach(anna.peer_for(""), upload, is_private=is_private)
+            link, _, key = attachment.link.partition("?unbox=")
             blob, small = BlobId(link), await anna.blobs.add(b"small")
             anna.blobs.share(blob)
             for friend in (bert, cleo):
-                for one, other in ((anna, friend), (friend, anna)):
-                    follow = {"type": "contact", "contact": other.keyring.id, "following": True}
-                    await one.publish([follow])
+                for follower, followed in ((anna, friend), (friend, anna)):
+                    follow = {"type": "contact", "contact": followed.keyring.id, "following": True}
+                    await follower.publish([follow])
                 await link_up(friend, anna)
                 friend.blobs.want(blob)
             await asyncio.wait_for(bert.blobs.wait(blob), 30)

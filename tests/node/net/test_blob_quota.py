@@ -30,18 +30,18 @@ def kinds_of(service: Service) -> dict[BlobId, str]:
 async def post(service: Service, *, is_private: bool = False) -> BlobId:
     """Publish a message with a file; return its blob."""
     peer = service.peer_for("")
-    made = await attach(peer, Upload("x", chance.randbytes(SIZE)), is_private=is_private)
+    attachment = await attach(peer, Upload("x", chance.randbytes(SIZE)), is_private=is_private)
     content: dict[str, Any] = {
         "type": "post",
-        "text": made.markdown(),
-        "mentions": file_mentions(peer.blobs, made.markdown()),
+        "text": attachment.markdown(),
+        "mentions": file_mentions(peer.blobs, attachment.markdown()),
     }
     if is_private:
         await peer.private.publish(content, [peer.id])
     else:
         await peer.publish([content])
-    share_files(peer.blobs, made.markdown())
-    return BlobId(made.link.partition("?")[0])
+    share_files(peer.blobs, attachment.markdown())
+    return BlobId(attachment.link.partition("?")[0])
 
 
 async def settled(service: Service) -> None:
@@ -60,34 +60,34 @@ def test_blobs_of_others_are_evicted_and_own_ones_never(
             own, private = await post(bert), await post(bert, is_private=True)
             added = await bert.blobs.add(chance.randbytes(SIZE))
             await link_up(bert, anna)
-            theirs = [await post(anna) for _ in range(4)]
+            annas_blobs = [await post(anna) for _ in range(4)]
             await until(lambda: bert.store.log.received(anna.keyring.id) == 4)
-            for blob in theirs:
+            for blob in annas_blobs:
                 await bert.blobs.wait(blob)
-            bert.blobs.set_mark(theirs[0], "pinned")
+            bert.blobs.set_mark(annas_blobs[0], "pinned")
             await settled(bert)
             assert kinds_of(bert) == {
                 own: "own",
                 private: "private",
                 added: "own",
-                theirs[0]: "pinned",
-                **dict.fromkeys(theirs[1:], "followed"),
+                annas_blobs[0]: "pinned",
+                **dict.fromkeys(annas_blobs[1:], "followed"),
             }
             # The times of files advance in steps of milliseconds, so the next could equal these.
             earlier_s = time.time() - 10
-            for blob in theirs:
+            for blob in annas_blobs:
                 os.utime(bert.store.blobs.file(blob), (earlier_s, earlier_s))
             # Another one arrives, and the quota fits five.
             bert.store.local.set_setting("blob_quota", 5 * SIZE + 1000)
-            theirs.append(await post(anna))
+            annas_blobs.append(await post(anna))
             await until(lambda: bert.store.log.received(anna.keyring.id) == 5)
-            await bert.blobs.wait(theirs[-1])
+            await bert.blobs.wait(annas_blobs[-1])
             await until(lambda: bert.store.blobs.total_bytes <= quota_of(bert.context))
-            kept = set(bert.store.blobs.sizes())
-            assert {own, private, added, theirs[0], theirs[-1]} == kept
+            remaining = set(bert.store.blobs.sizes())
+            assert {own, private, added, annas_blobs[0], annas_blobs[-1]} == remaining
             # Protected blobs stay, even over the quota.
             await bert.blob_quota.change(1)
-            assert set(bert.store.blobs.sizes()) == {own, private, added, theirs[0]}
+            assert set(bert.store.blobs.sizes()) == {own, private, added, annas_blobs[0]}
             assert await bert.blob_quota.evict() == 0
 
     asyncio.run(run())
@@ -128,13 +128,15 @@ def test_where_own_files_fill_the_quota_some_is_left_for_others(
             own = [await bert.blobs.add(chance.randbytes(SIZE)) for _ in range(3)]
             await link_up(bert, anna)
             bert.store.local.set_setting("blob_quota", 2 * SIZE)
-            shown = [await anna.blobs.add(chance.randbytes(SIZE // 20)) for _ in range(6)]
-            for blob in shown:
+            viewed_blobs = [await anna.blobs.add(chance.randbytes(SIZE // 20)) for _ in range(6)]
+            for blob in viewed_blobs:
                 await bert.blobs.wait(blob)
             await bert.blob_quota.evict()
             sizes = bert.store.blobs.sizes()
             assert set(own) <= set(sizes)
-            assert sum(size for blob, size in sizes.items() if blob in shown) == 4 * SIZE // 20
+            assert (
+                sum(size for blob, size in sizes.items() if blob in viewed_blobs) == 4 * SIZE // 20
+            )
 
     asyncio.run(run())
 
@@ -145,10 +147,10 @@ def test_what_was_never_published_may_go_after_a_while(
     async def run() -> None:
         async with open_peer(listens=False) as service:
             peer = service.peer_for("")
-            made = await attach(peer, Upload("x", b"left over"), is_private=False)
-            assert kinds_of(service) == {made.link: "own"}
+            attachment = await attach(peer, Upload("x", b"left over"), is_private=False)
+            assert kinds_of(service) == {attachment.link: "own"}
             monkeypatch.setattr(blob_quota, "UNSENT_S_MAX", -1.0)
-            assert kinds_of(service) == {made.link: "others"}
+            assert kinds_of(service) == {attachment.link: "others"}
 
     asyncio.run(run())
 

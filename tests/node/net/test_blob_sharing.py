@@ -23,19 +23,21 @@ from lichen.store.views.private import PRIVATE_FILE
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 
 
-async def follow(one: Service, other: Service, **more: bool) -> None:
-    await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True, **more}])
+async def follow(follower: Service, followed: Service, **more: bool) -> None:
+    await follower.publish(
+        [{"type": "contact", "contact": followed.keyring.id, "following": True, **more}]
+    )
 
 
 async def send(service: Service, to: Service | None = None, *, is_draft: bool = False) -> BlobId:
     """Write a message with a file, a public one if it is for nobody; return the blob."""
     peer = service.peer_for("")
-    made = await attach(peer, Upload("a.txt", os.urandom(1000)), is_private=to is not None)
+    attachment = await attach(peer, Upload("a.txt", os.urandom(1000)), is_private=to is not None)
     if not is_draft:
         recps: dict[str, Any] = {} if to is None else {"recps": [peer.id, to.keyring.id]}
-        await peer.publish([{"type": "post", "text": made.markdown(), **recps}])
-        share_files(peer.blobs, made.markdown())
-    return BlobId(made.link.partition("?")[0])
+        await peer.publish([{"type": "post", "text": attachment.markdown(), **recps}])
+        share_files(peer.blobs, attachment.markdown())
+    return BlobId(attachment.link.partition("?")[0])
 
 
 async def given(asker: Service, holder: Service, blobs: dict[str, BlobId]) -> set[str]:

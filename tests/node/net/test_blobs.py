@@ -29,12 +29,12 @@ NOBODYS = blob_id_from_bytes(b"\1" * 32)
 
 
 async def befriend(*peers: Service) -> None:
-    for one in peers:
-        await one.publish(
+    for peer in peers:
+        await peer.publish(
             [
                 {"type": "contact", "contact": other.keyring.id, "following": True}
                 for other in peers
-                if other is not one
+                if other is not peer
             ]
         )
 

@@ -39,7 +39,10 @@ def mac(monkeypatch: pytest.MonkeyPatch) -> None:
         "utun3": [own("10.8.0.2", "255.0.0.0")],
     }
     flags = {"en0": "up,broadcast", "utun3": "up,pointopoint"}
-    states = {name: SimpleNamespace(isup=True, flags=each) for name, each in flags.items()}
+    states = {
+        name: SimpleNamespace(isup=True, flags=interface_flags)
+        for name, interface_flags in flags.items()
+    }
     denied = type("Denied", (socket.socket,), {"connect": deny})
     monkeypatch.setattr(psutil, "net_if_addrs", lambda: addresses)
     monkeypatch.setattr(psutil, "net_if_stats", lambda: states)
@@ -79,7 +82,7 @@ def test_a_dial_names_both_causes_and_does_not_count_against_the_neighbour(open_
         async with open_peer() as service:
             with pytest.raises(ApiError, match=r"offline, or macOS .* Local Network"):
                 await OfflineClient(service).call("conn.connect", address)
-            assert [each.failures for each in service.shell.core.snapshot().addresses] == [0]
+            assert [address.failures for address in service.shell.core.snapshot().addresses] == [0]
 
     asyncio.run(run())
 
@@ -110,7 +113,7 @@ def test_discovery_reports_a_denial_while_it_lasts(
         service._close_later(service.local_network.close)
         await service.set_lan(lan.LISTEN)
         assert (await site.call("status"))["lan"]["problems"] == [DENIAL]
-        assert DENIAL in [each["words"] for each in await site.call("lichen.doctor")]
+        assert DENIAL in [finding["words"] for finding in await site.call("lichen.doctor")]
         await service.set_lan(lan.OFF)
         assert "macOS" not in (await site.get("/network")).text
 

@@ -98,15 +98,15 @@ def test_any_part_of_an_address_may_be_the_one_that_works(
 def test_both_kinds_of_ip_addresses_of_a_name_are_tried(
     open_peer: OpenPeer, open_calls: OpenCalls, silent: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asked = []
+    looked_up = []
 
     def look_up(host: str, port: int, **_more: Any) -> list[Any]:
-        asked.append(host)
+        looked_up.append(host)
         dead = [("::1", silent, 0, 0)] * 6
-        found = [(socket.AF_INET6, address) for address in dead]
+        ipv6_addresses = [(socket.AF_INET6, address) for address in dead]
         return [
             (family, socket.SOCK_STREAM, 6, "", address)
-            for family, address in [*found, (socket.AF_INET, ("127.0.0.1", port))]
+            for family, address in [*ipv6_addresses, (socket.AF_INET, ("127.0.0.1", port))]
         ]
 
     async def run() -> None:
@@ -114,7 +114,7 @@ def test_both_kinds_of_ip_addresses_of_a_name_are_tried(
             monkeypatch.setattr(endpoints.socket, "getaddrinfo", look_up)
             address = part("bob.example", bob.listeners.port, bob.keyring.id)
             await calls.call("conn.connect", address)
-            assert asked == ["bob.example"]
+            assert looked_up == ["bob.example"]
 
     live(run())
 
@@ -188,12 +188,12 @@ def test_what_cannot_be_dialled_is_reported_and_asked_of_no_server(
     reason: str,
     until: Callable[..., Any],
 ) -> None:
-    asked: list[Any] = []
+    lookups: list[Any] = []
 
     async def run() -> None:
         async with open_peer("ada") as ada, open_calls("ada") as calls:
             monkeypatch.setattr(
-                endpoints.socket, "getaddrinfo", lambda *more, **_: asked.append(more)
+                endpoints.socket, "getaddrinfo", lambda *more, **_: lookups.append(more)
             )
             with pytest.raises(ApiError):
                 await calls.call("conn.connect", address)
@@ -204,13 +204,13 @@ def test_what_cannot_be_dialled_is_reported_and_asked_of_no_server(
             await until(lambda: ada.shell.core.snapshot().addresses[0].last_error == reason)
 
     live(run())
-    assert asked == []
+    assert lookups == []
 
 
 def test_parts_of_somebody_else_are_left_out() -> None:
     other = generate_identity(b"\6" * 32).id
     address = f"{part('10.0.0.1', 1, other)};{part('10.0.0.2', 2, STRANGER)}"
-    assert [each.host for _, each in find_parts(address, STRANGER)] == ["10.0.0.2"]
+    assert [part.host for _, part in find_parts(address, STRANGER)] == ["10.0.0.2"]
 
 
 def test_a_connected_peer_that_is_asked_for_is_tested_first(

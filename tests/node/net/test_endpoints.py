@@ -20,9 +20,9 @@ def test_each_part_goes_to_the_transport_that_dials_it() -> None:
     address = f"{WEB};{ONION};{RADIO};{TCP};{TCP}"
     route = Route()
     net, web = table = transports_over(route)
-    assert [each for each, _part in find_parts(address, PEER, table)] == [web, net]
+    assert [transport for transport, _part in find_parts(address, PEER, table)] == [web, net]
     route.change(Proxy("127.0.0.1", 1))
-    assert [each for each, _part in find_parts(address, PEER, table)] == [web, net, net]
+    assert [transport for transport, _part in find_parts(address, PEER, table)] == [web, net, net]
 
 
 @pytest.mark.parametrize(

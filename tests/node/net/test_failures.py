@@ -19,19 +19,19 @@ def reasons_in(module: ast.Module) -> Iterator[str]:
         name = getattr(call.func, "attr", getattr(call.func, "id", ""))
         if name not in ENDS:
             continue
-        place = min(ENDS[name], len(call.args) - 1)
-        reason = call.args[place] if call.args else None
+        index = min(ENDS[name], len(call.args) - 1)
+        reason = call.args[index] if call.args else None
         if isinstance(reason, ast.Constant) and isinstance(reason.value, str):
             yield reason.value
 
 
 def test_every_reason_has_a_description() -> None:
-    found = {
+    reasons = {
         reason
         for package in ("wire", "gossip", "node", "api", "features")
         for path in (SOURCE / package).rglob("*.py")
         if path.name not in {"client.py", "socket_client.py"}  # only a program hangs up
         for reason in reasons_in(ast.parse(path.read_text("utf-8")))
     }
-    assert {"idle", "box-tampered", "stopping", "wants-flood"} <= found
-    assert not found - FAILURES.keys()
+    assert {"idle", "box-tampered", "stopping", "wants-flood"} <= reasons
+    assert not reasons - FAILURES.keys()

@@ -103,11 +103,11 @@ def test_an_announcing_peer_is_reported_and_not_connected(
             else:
                 say(ports.plain, encode_plain(PLACE))
             await until(lambda: service.shell.core.snapshot().staged)
-            (found,) = await client.call("lichen.nearby")
-            assert (found["peer"], found["address"]) == (ANNA.id, PLACE)
-            assert found["is_verified"] is is_signed
-            assert 0 <= found["seen_s_ago"] < 30
-            assert [(each.topic, each.peer) for each in notices] == [("nearby", ANNA.id)]
+            (neighbour,) = await client.call("lichen.nearby")
+            assert (neighbour["peer"], neighbour["address"]) == (ANNA.id, PLACE)
+            assert neighbour["is_verified"] is is_signed
+            assert 0 <= neighbour["seen_s_ago"] < 30
+            assert [(notice.topic, notice.peer) for notice in notices] == [("nearby", ANNA.id)]
             assert await client.call("conn.addresses") == []
             assert service.shell._dialer._dials == {}
 
@@ -126,12 +126,13 @@ def test_a_port_that_is_in_use_is_explained(
                 async with open_lan(service, LISTEN):
                     (problem,) = service.lan.problems
                     assert f"UDP port {ports.plain}" in problem
-                    assert [(each.topic, each.detail) for each in notices] == [
+                    assert [(notice.topic, notice.detail) for notice in notices] == [
                         ("lan-failed", problem)
                     ]
                     findings = await OfflineClient(service).call("lichen.doctor")
                     assert ("lan", "warn", problem) in {
-                        (each["check"], each["verdict"], each["words"]) for each in findings
+                        (finding["check"], finding["verdict"], finding["words"])
+                        for finding in findings
                     }
                     say(ports.signed, encode_signed(PLACE, ANNA, network_key_default()))
                     await until(lambda: service.shell.core.snapshot().staged)
@@ -144,14 +145,14 @@ def test_two_peers_of_one_machine_share_the_ports(
 ) -> None:
     async def run() -> None:
         async with (
-            open_peer("one") as one,
-            open_peer("two") as two,
-            open_lan(one, LISTEN),
-            open_lan(two, LISTEN),
+            open_peer("one") as first,
+            open_peer("two") as second,
+            open_lan(first, LISTEN),
+            open_lan(second, LISTEN),
         ):
-            assert (one.lan.problems, two.lan.problems) == ((), ())
-            assert one.lan.is_open
-            assert two.lan.is_open
+            assert (first.lan.problems, second.lan.problems) == ((), ())
+            assert first.lan.is_open
+            assert second.lan.is_open
 
     asyncio.run(run())
 
@@ -298,46 +299,46 @@ def test_a_user_disconnects_a_peer_and_forgets_an_address(
     open_peer: Any, link_up: Any, until: Any
 ) -> None:
     async def run() -> None:
-        async with open_peer("one") as one, open_peer("two") as two:
-            client = OfflineClient(one)
-            await link_up(one, two)
-            (address,) = two.listeners.addresses()
+        async with open_peer("one") as first, open_peer("two") as second:
+            client = OfflineClient(first)
+            await link_up(first, second)
+            (address,) = second.listeners.addresses()
             (known,) = await client.call("conn.addresses")
             assert (known["address"], known["source"], known["autoconnect"]) == (
                 address, "address", True)  # fmt: skip
             assert (known["last_error"], known["next_in_s"]) == (None, None)
             (peer,) = await client.call("conn.peers")
             assert peer["source"] == "address"
-            (caller,) = await OfflineClient(two).call("conn.peers")
+            (caller,) = await OfflineClient(second).call("conn.peers")
             assert caller["source"] == "called-us"
 
-            assert await client.call("conn.disconnect", address) == {"peer": two.keyring.id}
-            await until(lambda: not two.shell.core.snapshot().peers)
+            assert await client.call("conn.disconnect", address) == {"peer": second.keyring.id}
+            await until(lambda: not second.shell.core.snapshot().peers)
             (known,) = await client.call("conn.addresses")
             assert known["next_in_s"] is None
             assert known["last_error_words"] == "you disconnected it"
             await client.call("conn.connect", address)
-            await client.call("conn.disconnect", two.keyring.id)
+            await client.call("conn.disconnect", second.keyring.id)
 
             assert await client.call("conn.forget", address) == {"address": address}
             assert await client.call("conn.addresses") == []
-            assert one.store.local.addresses() == []
+            assert first.store.local.addresses() == []
             for name in ("conn.forget", "conn.disconnect"):
-                with pytest.raises(ApiError) as fault:
+                with pytest.raises(ApiError) as raised:
                     await client.call(name, address)
-                assert fault.value.slug == "not-found"
+                assert raised.value.slug == "not-found"
 
     asyncio.run(run())
 
 
 def test_the_address_book_is_shown_without_a_running_peer(open_peer: Any, link_up: Any) -> None:
     async def run() -> None:
-        async with open_peer("one") as one, open_peer("two") as two:
-            await link_up(one, two)
-            (address,) = two.listeners.addresses()
-        async with open_peer("one", listens=False) as one:
-            client = OfflineClient(one)
-            assert [each["address"] for each in await client.call("conn.addresses")] == [address]
+        async with open_peer("one") as first, open_peer("two") as second:
+            await link_up(first, second)
+            (address,) = second.listeners.addresses()
+        async with open_peer("one", listens=False) as first:
+            client = OfflineClient(first)
+            assert [row["address"] for row in await client.call("conn.addresses")] == [address]
             await client.call("conn.forget", address)
             assert await client.call("conn.addresses") == []
 

@@ -18,9 +18,9 @@ def test_both_ends_of_a_link_limit_what_the_kernel_queues(
     open_peer: Callable[..., Any], link_up: Callable[..., Any]
 ) -> None:
     async def run() -> None:
-        async with open_peer("one") as one, open_peer("other") as other:
-            await link_up(one, other)
-            for peer in (one, other):
+        async with open_peer("one") as caller, open_peer("other") as callee:
+            await link_up(caller, callee)
+            for peer in (caller, callee):
                 (exchange,) = peer.shell.core.exchanges()
                 end = peer.shell.link_of(exchange.connection).transport.get_extra_info("socket")
                 limit = end.getsockopt(socket.IPPROTO_TCP, tcp_option("TCP_NOTSENT_LOWAT"))

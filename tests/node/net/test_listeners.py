@@ -165,11 +165,11 @@ def test_program_of_another_user_is_cut_off(
 
 @pytest.mark.unix("Unix sockets")
 def test_the_system_reports_whose_program_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
-    one, other = socket.socketpair(socket.AF_UNIX)
-    with one, other:
-        assert is_same_user(one)
+    near_end, far_end = socket.socketpair(socket.AF_UNIX)
+    with near_end, far_end:
+        assert is_same_user(near_end)
         monkeypatch.setattr("os.getuid", lambda: 12345)
-        assert not is_same_user(one)
+        assert not is_same_user(near_end)
 
 
 @pytest.mark.unix("Unix sockets")

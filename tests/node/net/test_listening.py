@@ -69,13 +69,15 @@ def test_peers_connect_although_every_turn_is_longer_than_their_timeouts(
     open_peer: OpenPeer, stalls: Stalls, kind: str
 ) -> None:
     async def run() -> None:
-        async with open_peer("one") as one, open_peer("other", ws_port=0) as other:
-            [address] = [each for each in other.listeners.addresses() if each.startswith(kind)]
+        async with open_peer("one") as caller, open_peer("other", ws_port=0) as listener:
+            [address] = [
+                address for address in listener.listeners.addresses() if address.startswith(kind)
+            ]
             # Both peers share the loop, so a handshake takes twice its usual number of turns.
             with stalls.in_every_turn():
-                await OfflineClient(one).call("conn.connect", address)
-            assert connected_ids(one) == {other.keyring.id}
-            assert one.shell.close_reasons == other.shell.close_reasons == {}
+                await OfflineClient(caller).call("conn.connect", address)
+            assert connected_ids(caller) == {listener.keyring.id}
+            assert caller.shell.close_reasons == listener.shell.close_reasons == {}
 
     asyncio.run(run())
 
@@ -102,10 +104,10 @@ def test_more_callers_than_one_turn_accepts_can_wait_during_a_stall(
     async def run() -> None:
         async with open_peer() as server:
             with ExitStack() as stack:
-                place = ("127.0.0.1", server.listeners.port)
+                endpoint = ("127.0.0.1", server.listeners.port)
                 # These block the loop. Beyond the system's queue, connecting would time out.
                 for _ in range(140):
-                    stack.enter_context(socket.create_connection(place, 30))
+                    stack.enter_context(socket.create_connection(endpoint, 30))
             await until(lambda: sum(server.shell.close_reasons.values()) >= 140)
             assert server.shell.link_count == 0
 

@@ -46,10 +46,10 @@ class Machine:
 
 @pytest.fixture
 def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
-    made = Machine()
-    monkeypatch.setattr(monitor, "read_clocks", lambda: made.clocks)
-    monkeypatch.setattr(monitor, "find_routes", lambda _hosts: dict(made.ways))
-    return made
+    machine = Machine()
+    monkeypatch.setattr(monitor, "read_clocks", lambda: machine.clocks)
+    monkeypatch.setattr(monitor, "find_routes", lambda _hosts: dict(machine.ways))
+    return machine
 
 
 def watch_over(machine: Machine) -> NetworkMonitor:
@@ -130,8 +130,8 @@ def test_another_network_is_reported(machine: Machine) -> None:
         ({WORLD[0]: "", WORLD[1]: "", HERE: "192.168.7.8"}, True),
         ({WORLD[0]: "10.0.0.2", WORLD[1]: "fd00::2"}, True),
     )
-    for ways, is_online in steps:
-        machine.ways = ways
+    for routes, is_online in steps:
+        machine.ways = routes
         seen.check()
         seen.check()
         assert machine.reported == [events.NetworkChanged(is_online)]
@@ -155,8 +155,8 @@ def test_a_new_connection_is_no_other_network(machine: Machine) -> None:
 
 
 def test_the_system_is_asked_for_routes(monkeypatch: pytest.MonkeyPatch) -> None:
-    ways = monitor.find_routes(["127.0.0.1"])
-    assert ways["127.0.0.1"] == "127.0.0.1"
+    routes = monitor.find_routes(["127.0.0.1"])
+    assert routes["127.0.0.1"] == "127.0.0.1"
     assert not has_network({"127.0.0.1": "127.0.0.1", WORLD[0]: "", HERE: ""})
 
     def unreachable(*_more: Any) -> None:
@@ -200,5 +200,5 @@ def test_the_default_route_comes_first_and_containers_last(
     monkeypatch.setattr(psutil, "net_if_addrs", lambda: addresses)
     monkeypatch.setattr(psutil, "net_if_stats", lambda: states)
     monkeypatch.setattr(monitor, "source_address", lambda _host: default)
-    assert [each.host for each in monitor.own_networks()] == [hosts[name] for name in order]
+    assert [network.host for network in monitor.own_networks()] == [hosts[name] for name in order]
     assert monitor.local_ipv4() == hosts[order[0]]

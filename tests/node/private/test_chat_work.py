@@ -80,7 +80,7 @@ async def test_the_chat_of_others_makes_no_duty_due(open_peer: Any) -> None:
 
         async def basis_after_sync() -> object:
             held = ada.store.log.since(0, 99)
-            await bob.context.ingest([bob.format.chain_text(each.data) for each in held])
+            await bob.context.ingest([bob.format.chain_text(message.data) for message in held])
             await settle(bob)
             return duty_basis(bob.peer_for("circles"))
 

@@ -38,8 +38,8 @@ async def write_feed(site: Any) -> None:
     post = {"type": "post", "text": "Hi"}
     block = {"type": "contact", "blocking": True}
     note, early, late = (
-        {**each, "recps": [site.own]}
-        for each in (post, block | {"contact": EARLY}, block | {"contact": LATE})
+        {**content, "recps": [site.own]}
+        for content in (post, block | {"contact": EARLY}, block | {"contact": LATE})
     )
     for content in (note, early, post, note, note, note, late):
         await site.service.publish([content])
@@ -60,7 +60,7 @@ def test_only_contacts_and_newer_messages_are_decrypted(visit: Visit, decrypted:
         await write_feed(site)
         assert await searched_at_start(site, decrypted) == [2, 6, 7]
         await site.stack.aclose()
-        stored = b"".join(each.read_bytes() for each in site.service.home.directory.glob("*.db*"))
+        stored = b"".join(file.read_bytes() for file in site.service.home.directory.glob("*.db*"))
         stored += bytes.fromhex(site.service.store.local.setting(contacts.SETTING))
         for secret in (EARLY[1:20].encode(), feed_key_bytes(EARLY), b'"sequences"'):
             assert secret not in stored

@@ -107,8 +107,8 @@ def test_the_last_of_the_feed_counts_in_any_order(
     db.execute(view.schema)
     for row in again:
         view.fold(db, [row])
-    found = {
+    facts = {
         (kind, name): json.loads(value)
         for kind, name, value in db.execute("SELECT kind, name, value FROM private_facts")
     }
-    assert found == {(kind, name): value for kind, name, value in written}
+    assert facts == {(kind, name): value for kind, name, value in written}

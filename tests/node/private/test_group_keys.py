@@ -46,8 +46,10 @@ async def copy(reader: Service, *authors: Service) -> None:
         feed = author.keyring.id
         log = author.store.log
         run = log.run(feed, reader.store.log.received(feed) + 1, log.received(feed), 1 << 24)
-        parsed = (reader.format.parse(each.data) for each in run)
-        await reader.context.ingest([each for each in parsed if isinstance(each, RawMessage)])
+        parsed = (reader.format.parse(message.data) for message in run)
+        await reader.context.ingest(
+            [message for message in parsed if isinstance(message, RawMessage)]
+        )
         await settle(reader)
 
 
@@ -55,8 +57,8 @@ def chat(peer: Service) -> set[str]:
     """Return the posts in the view of groups, whether or not ``private.get`` hides them."""
     sql = "SELECT received_no FROM groups_said WHERE type = 'post'"
     numbers: Any = [number for (number,) in peer.store.extra_views[PRIVATE_FILE].read(sql)]
-    opened = (decrypt(peer.keyring, each) for each in peer.store.log.at_numbers(numbers))
-    return {str(each.content.value["text"]) for each in opened if each}
+    opened = (decrypt(peer.keyring, message) for message in peer.store.log.at_numbers(numbers))
+    return {str(message.content.value["text"]) for message in opened if message}
 
 
 class Street:
@@ -90,7 +92,9 @@ class Street:
         texts = [{"type": "post", "text": f"chatter {number}"} for number in range(count)]
         group = self.ana.groups.memberships.joined()[self.group].group
         key = await self.ana.groups.keys.recipient(group, ["post"])
-        letters = [Letter(encode_for_group({**each}, group, Tips(())), [key]) for each in texts]
+        letters = [
+            Letter(encode_for_group({**content}, group, Tips(())), [key]) for content in texts
+        ]
         await self.ana.publish_sealed(letters)
         await settle(self.ana)
 
@@ -160,7 +164,9 @@ async def test_a_switch_is_signed_with_the_next_message_or_not_at_all(street: St
     assert ben.store.log.received(ben.keyring.id) == signed
 
     post = {"type": "post", "text": "secret", "recps": [street.group]}
-    first, second = await ben.publish([post, lambda made: {"type": "post", "root": made[0].key}])
+    first, second = await ben.publish(
+        [post, lambda earlier: {"type": "post", "root": earlier[0].key}]
+    )
     assert first.sequence == signed + 2
     assert first.key.encode() in second.content
     for peer in ana, mal:
@@ -255,7 +261,7 @@ async def test_views_that_were_folded_without_the_gate_are_corrected(street: Str
         patch.setattr(AccessView, "judge", lambda *_: [])
         await copy(ana, mal)
     assert "late" in chat(ana)
-    for names in [ACCESS], [each.name for each in ana.store.views.progress()]:
+    for names in [ACCESS], [view.name for view in ana.store.views.progress()]:
         await asyncio.wrap_future(ana.store.rebuild(names))
         await settle(ana)
         assert chat(ana) == {"kept"}
@@ -300,10 +306,10 @@ async def test_what_a_removed_person_writes_makes_nobody_read_again(street: Stre
 
 
 def test_a_correction_has_few_intervals_and_spares_direct_messages() -> None:
-    shown = [
+    changes = [
         Change(no, "post", Visibility.VOID, Visibility.SHOWN, False) for no in range(1, 3000, 2)
     ]
-    correction = correction_for(Cursor(PrivateView()), shown)
+    correction = correction_for(Cursor(PrivateView()), changes)
     assert correction is not None
     assert len(correction.again) == 2
     hidden = Change(1, "post", Visibility.SHOWN, Visibility.SILENCED, False)
@@ -371,9 +377,11 @@ def work_on_posts() -> Iterator[list[str]]:
         return mocked.object(owner, name, call)
 
     with (
-        counting(Opener, "open", lambda found, *_: found and found.content.value["type"] == "post"),
+        counting(
+            Opener, "open", lambda opened, *_: opened and opened.content.value["type"] == "post"
+        ),
         counting(Rules, "visibility", lambda *args: args[-1] == "post"),
-        counting(new_keys, "unbox2", lambda found, *_: found is None),
+        counting(new_keys, "unbox2", lambda unboxed, *_: unboxed is None),
     ):
         yield work
 

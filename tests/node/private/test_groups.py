@@ -50,21 +50,21 @@ def peer_of(service: Service) -> Peer:
 
 def texts(service: Service, *written: Stored) -> list[str | None]:
     """Return the texts of private messages as a peer reads them; None for what it cannot open."""
-    opened = [peer_of(service).private.get(each.key) for each in written]
-    return [None if each is None else str(each.content.get("text")) for each in opened]
+    opened = [peer_of(service).private.get(message.key) for message in written]
+    return [None if message is None else str(message.content.get("text")) for message in opened]
 
 
 def listed(service: Service) -> set[MsgId]:
     """Return the messages that the views of private.db have."""
     rows = peer_of(service).private.views.read("SELECT received_no FROM private_messages")
-    return {each.key for each in service.store.log.at_numbers([number for (number,) in rows])}
+    return {message.key for message in service.store.log.at_numbers([number for (number,) in rows])}
 
 
-async def befriend(one: Service, other: Service) -> None:
-    for service in (one, other):
+async def befriend(first: Service, second: Service) -> None:
+    for service in (first, second):
         service.shell.lift_guard()
-    await one.publish([follow(other.keyring.id)])
-    await other.publish([follow(one.keyring.id)])
+    await first.publish([follow(second.keyring.id)])
+    await second.publish([follow(first.keyring.id)])
 
 
 @in_loop
@@ -93,13 +93,13 @@ async def test_a_group_is_written_to_by_all_its_members(
         answer = await peer_of(bob).groups.publish(post("hello"), group.id)
         assert await until(lambda: texts(ada, answer) == ["hello"])
         for service in (ada, bob):
-            found = await until(
+            groups = await until(
                 lambda service=service: (
                     len(peer_of(service).groups.all()[0].members) == 2
                     and peer_of(service).groups.all()
                 )
             )
-            assert found[0].members == (ADA.id, BOB.id)
+            assert groups[0].members == (ADA.id, BOB.id)
 
 
 @in_loop
@@ -117,15 +117,17 @@ async def test_a_group_that_is_not_known_is_refused_with_a_reason(open_peer: Ope
         assert service.store.log.last_no == 0
 
 
-async def copy_own_feed(one: Service, other: Service) -> None:
+async def copy_own_feed(source: Service, target: Service) -> None:
     """Copy only the own feed to another peer with the same key."""
-    feed = one.store.log.run(one.keyring.id, 1, one.store.log.received(one.keyring.id), 1 << 20)
-    raw = [other.format.parse(each.data) for each in feed]
+    feed = source.store.log.run(
+        source.keyring.id, 1, source.store.log.received(source.keyring.id), 1 << 20
+    )
+    raw = [target.format.parse(message.data) for message in feed]
     result = await asyncio.wrap_future(
-        other.store.ingest([each for each in raw if isinstance(each, RawMessage)])
+        target.store.ingest([message for message in raw if isinstance(message, RawMessage)])
     )
     assert result.count == len(feed)
-    other.shell.ingested(result, None)
+    target.shell.ingested(result, None)
 
 
 @in_loop
@@ -182,16 +184,16 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
         await befriend(ada, bob)
         group = await peer_of(ada).groups.create()
         other = await peer_of(ada).groups.create()
-        for each in (group, other):
-            await peer_of(ada).groups.invite(each.id, [BOB.id])
+        for invited_group in (group, other):
+            await peer_of(ada).groups.invite(invited_group.id, [BOB.id])
         await link_up(ada, bob)
         await until(lambda: len(peer_of(bob).groups.invitations()) == 2)
         await peer_of(bob).groups.accept(group.id)
         await peer_of(bob).groups.decline(other.id)
         assert peer_of(bob).groups.invitations() == []
-        ours = await peer_of(ada).groups.publish(post("from ada"), group.id)
-        theirs = await peer_of(bob).groups.publish(post("from bob"), group.id)
-        for name, old, published in (("new-ada", ada, ours), ("new-bob", bob, theirs)):
+        adas_post = await peer_of(ada).groups.publish(post("from ada"), group.id)
+        bobs_post = await peer_of(bob).groups.publish(post("from bob"), group.id)
+        for name, old, published in (("new-ada", ada, adas_post), ("new-bob", bob, bobs_post)):
             async with open_peer(name, identity=old.keyring._identity, listens=False) as new:
                 await copy_own_feed(old, new)
                 await until(lambda new=new: peer_of(new).groups.get(group.id))
@@ -203,7 +205,9 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
                 if old is bob:
                     assert peer_of(new).groups.get(other.id) is None
                     history = peer_of(new).groups.memberships._own_contents.values()
-                    assert {each.group for each in history if type(each) is Decline} == {other.id}
+                    assert {entry.group for entry in history if type(entry) is Decline} == {
+                        other.id
+                    }
 
 
 @in_loop
@@ -221,7 +225,7 @@ async def test_a_newcomer_reads_what_was_written_before(
         await peer_of(ada).groups.invite(group.id, [BOB.id])
         await until(peer_of(bob).groups.invitations)
         await peer_of(bob).groups.accept(group.id)
-        await until(lambda: listed(bob) >= {each.key for each in published})
+        await until(lambda: listed(bob) >= {message.key for message in published})
         assert texts(bob, *published) == [f"{n}" for n in range(5)]
 
 

@@ -160,9 +160,9 @@ async def test_messages_of_others_are_opened_if_they_are_for_the_owner(
             (3, "second"),
         ]
         assert private.views.read("SELECT received_no FROM private_messages") == [(1,), (3,), (5,)]
-        found = [private.get(stored.key) for stored in service.store.log.since(0, 10)]
-        assert [opened is not None for opened in found] == [True, False, True, False, True, False]
-        assert found[2].recps == (FRIEND.id, own), "it names nobody"
+        letters = [private.get(stored.key) for stored in service.store.log.since(0, 10)]
+        assert [opened is not None for opened in letters] == [True, False, True, False, True, False]
+        assert letters[2].recps == (FRIEND.id, own), "it names nobody"
 
 
 @in_loop
@@ -271,9 +271,9 @@ async def test_programs_write_and_read_as_with_ssb_private(open_letters: OpenLet
             "unbox": key,
         }
         assert await calls.call("get", {"id": sent["key"], "private": True}) == opened
-        asked = {"id": own, "private": True}
+        options = {"id": own, "private": True}
         for name in ("private.read", "createLogStream", "createUserStream"):
-            assert await collect(service, name, asked) == [{**sent, "value": opened}], name
+            assert await collect(service, name, options) == [{**sent, "value": opened}], name
         for name in ("createLogStream", "createUserStream", "createHistoryStream"):
             assert await collect(service, name, {"id": own}) == [sent], name
 
@@ -293,8 +293,8 @@ async def test_publish_with_recipients_seals_and_public_messages_stay_as_they_ar
         assert [item["value"]["content"].get("recps") for item in log[1:]] == [
             [FRIEND.id, service.keyring.id]
         ] * 2
-        found = await collect(service, "private.read", {"reverse": True, "limit": 1})
-        assert found == log[2:]
+        newest = await collect(service, "private.read", {"reverse": True, "limit": 1})
+        assert newest == log[2:]
 
 
 @in_loop
@@ -305,7 +305,7 @@ async def test_private_views_are_rebuilt_by_name_and_with_all(open_letters: Open
         for options in ({"views": ["letters"]}, {}):
             *_, last = await collect(service, "lichen.rebuild", options)
             assert last["done"]
-            assert "letters" in {each["name"] for each in last["views"]}
+            assert "letters" in {view["name"] for view in last["views"]}
             assert private.views.read("SELECT text FROM letters") == [(TEXT,)]
 
 

@@ -26,7 +26,7 @@ async def entries(site: Any, path: str, part: str = "title") -> list[str]:
     answer = await read(site, await address_of(site, f"/subscribe{path}"))
     assert answer.headers["content-type"].startswith("application/atom+xml")
     feed = ET.fromstring(answer.content)
-    return [each.text or "" for each in feed.findall(f"{{*}}entry/{{*}}{part}")]
+    return [element.text or "" for element in feed.findall(f"{{*}}entry/{{*}}{part}")]
 
 
 def test_person_channel_and_thread(visit: Any, writer: Any) -> None:

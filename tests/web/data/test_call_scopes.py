@@ -87,8 +87,8 @@ def test_posting_reveals_nothing_private(visit: Any, writer: Any, more: Any) -> 
         root = (await post(text="Hello @nobody")).json()["message"]["key"]
         assert (await post(text="Again", root=root)).status_code == 200
         before = site.own_messages()
-        named = await post(text="@landlady", dryRun=True)
-        assert (named.status_code, other in named.text) == (200, bool(more))
+        response = await post(text="@landlady", dryRun=True)
+        assert (response.status_code, other in response.text) == (200, bool(more))
         for member in ("root", "branch", "answers"):
             reply = await post(text="x", **{"root": root, member: key})
             assert (reply.status_code, other in reply.text) == (400, bool(more))
@@ -103,12 +103,12 @@ def test_posting_reveals_nothing_private(visit: Any, writer: Any, more: Any) -> 
 def test_private_messages_of_a_type_need_read_private(visit: Any, more: Any) -> None:
     async def scene(site: Any) -> None:
         async def check_next(lines: Any) -> None:
-            for key in [each["key"] for each in made][not more :]:
+            for key in [message["key"] for message in published][not more :]:
                 line = await anext(lines)
                 assert (json.loads(line)["key"], "unsaid" in line) == (key, False)
 
         contents = [{"type": "post", "text": "unsaid", "recps": [site.own]}, {"type": "post"}]
-        made = await site.call("lichen.publishMany", contents)
+        published = await site.call("lichen.publishMany", contents)
         headers = await bearer(site, "call:messagesByType", *more)
         async with (
             open_web(site.service, 0) as server,
@@ -122,7 +122,7 @@ def test_private_messages_of_a_type_need_read_private(visit: Any, more: Any) -> 
                 lines = answer.aiter_lines()
                 await check_next(lines)
                 assert json.loads(await anext(lines)) == {"sync": True}
-                made = await site.call("lichen.publishMany", contents)
+                published = await site.call("lichen.publishMany", contents)
                 await check_next(lines)
 
     visit(scene)

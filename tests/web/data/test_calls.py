@@ -14,9 +14,9 @@ from lichen.program.web_server import open_web
 
 
 async def bearer(site: Any, *scopes: str) -> dict[str, str]:
-    made = await site.call("lichen.createToken", {"name": scopes[0], "scopes": [*scopes]})
+    created = await site.call("lichen.createToken", {"name": scopes[0], "scopes": [*scopes]})
     site.browser.cookies.clear()
-    return {"authorization": f"Bearer {made['token']}"}
+    return {"authorization": f"Bearer {created['token']}"}
 
 
 def test_each_scope_allows_its_calls_and_no_others(visit: Any) -> None:
@@ -115,10 +115,10 @@ def test_silent_calls_end_with_caller_token_or_peer(visit: Any, monkeypatch: Any
             async with asyncio.timeout(60), open_web(site.service, 0) as server:
                 server._server.config.timeout_graceful_shutdown = None
                 client.base_url = f"{server.origin}/api/v1"
-                asked = client.stream(
+                request = client.stream(
                     "POST", "createLogStream", json={"old": False}, headers=reader
                 )
-                async with asked as got:
+                async with request as got:
                     await site.call("lichen.revokeToken", {"name": "read"})
                     assert json.loads(await got.aread())["error"] == "refused"
                 leaving, staying = (asyncio.create_task(client.post("wait")) for _ in range(2))
@@ -146,14 +146,16 @@ def test_the_page_says_which_tokens_do_more_than_read(visit: Any) -> None:
 def test_tokens_stored_without_scopes_keep_their_rights() -> None:
     rows = [{"digest": "", "name": "", "created_s": 0, "reads_private": on} for on in (False, True)]
     local: Any = SimpleNamespace(setting=lambda _name: rows)
-    assert [each.scopes for each in tokens.all_tokens(local)] == [("read",), ("read-private",)]
+    assert [token.scopes for token in tokens.all_tokens(local)] == [("read",), ("read-private",)]
 
 
 def test_health_follows_the_store(visit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(site: Any) -> None:
         async def states() -> list[tuple[int, str]]:
-            answers = [await site.get(f"/-/{each}", {"cookie": ""}) for each in ("health", "ready")]
-            return [(each.status_code, each.json()["status"]) for each in answers]
+            answers = [
+                await site.get(f"/-/{probe}", {"cookie": ""}) for probe in ("health", "ready")
+            ]
+            return [(response.status_code, response.json()["status"]) for response in answers]
 
         store = site.service.store
         assert await states() == [(200, "ok")] * 2

@@ -48,7 +48,7 @@ def test_own_feed_in_three_forms(visit: Any) -> None:
         linked = re.findall(r"\.\./([\w/.-]+)", markdown)
         assert [files.get(name) for name in linked] == [b"GIF89a", None, b"<html>"]
         assert lost in files["missing-files.txt"].decode()
-        assert [each["value"]["sequence"] for each in json.loads(files["messages.json"])] == [
+        assert [message["value"]["sequence"] for message in json.loads(files["messages.json"])] == [
             1,
             2,
             3,
@@ -63,8 +63,8 @@ def test_an_archive_is_made_in_pieces(visit: Any) -> None:
         size = 100_000
         blobs = [await service.blobs.add(os.urandom(size)) for _ in range(8)]
         await service.publish([{"type": "album", "pictures": blobs}])
-        asked = OwnVisit(service.peer_for(""), words_for("en"), 0.0, service=service)
-        sizes = [len(piece) for piece in feed_pieces(asked)]
+        own_visit = OwnVisit(service.peer_for(""), words_for("en"), 0.0, service=service)
+        sizes = [len(piece) for piece in feed_pieces(own_visit)]
         assert sum(sizes) > 8 * size
         assert max(sizes) < 2 * size
 
@@ -100,9 +100,9 @@ def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> N
         for fields in (form, form, form | {"folder": stick.as_uri(), "secret": "1"}):
             assert (await site.post("/settings/data", fields)).status_code == 303
         first, second = sorted(stick.iterdir())
-        assert [(each / "secret").exists() for each in (first, second)] == [False, True]
+        assert [(folder / "secret").exists() for folder in (first, second)] == [False, True]
         assert str(second) in (await site.get("/settings/data")).text
-        records: Any = [each async for each in restore(second, Home(tmp_path / "again"))]
+        records: Any = [record async for record in restore(second, Home(tmp_path / "again"))]
         assert records[-1].manifest.own_sequence == 1
 
     visit(scene)

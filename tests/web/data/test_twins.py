@@ -95,11 +95,11 @@ def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
 def test_only_a_private_token_reads_a_private_circle(visit: Any) -> None:
     async def scene(site: Any) -> None:
         key = (await site.call("circles.create", {"name": "unsaid", "private": True}))["id"]
-        asked = await site.call("polls.ask", {"kind": "proposal", "title": "unsaid", "circle": key})
+        poll = await site.call("polls.ask", {"kind": "proposal", "title": "unsaid", "circle": key})
         public = bearing(await make_token(site))
         private = bearing(await make_token(site, name="other", private="1"))
         circle = f"/circles/{segment_of(key)}"
-        question = f"/questions/{segment_of(asked['id'])}"
+        question = f"/questions/{segment_of(poll['id'])}"
         pages = [f"{circle}/{page}" for page in ("minutes", "questions", "settings", "invite")]
         for path in ("/circles", "/questions", circle, question, f"{question}/close", *pages):
             assert "unsaid" in (await site.get(f"{path}.json", private)).text, path
@@ -115,8 +115,11 @@ def test_only_a_private_token_reads_balances(visit: Any) -> None:
         account = (await site.post("/market/accounts/new", form)).headers["location"]
         public = bearing(await make_token(site))
         private = bearing(await make_token(site, name="other", private="1"))
-        found = (await site.get(f"{account}.json", private)).json()["statement"]["account"]
-        assert (found["balances"], found["limits"]) == ({site.own: "0"}, {site.own: "731.5"})
+        statement = (await site.get(f"{account}.json", private)).json()["statement"]["account"]
+        assert (statement["balances"], statement["limits"]) == (
+            {site.own: "0"},
+            {site.own: "731.5"},
+        )
         for path in (account, "/market/accounts", f"/circles/{segment_of(circle)}"):
             assert '"731.5"' in (await site.get(f"{path}.json", private)).text, path
             assert (await site.get(f"{path}.json", public)).status_code == 403, path

@@ -29,11 +29,11 @@ def test_backups_are_set_made_and_ended(tmp_path: Path, monkeypatch: pytest.Monk
     refused = backups("set", str(stick))
     assert (refused.returncode, "lichen identity check" in refused.stderr) == (6, True)
     check_words(run)
-    assert [backups(*each).returncode for each in (["set"], ["now"])] == [2, 6]
+    assert [backups(*arguments).returncode for arguments in (["set"], ["now"])] == [2, 6]
 
-    made = backups("set", str(stick), "--every", "weekly")
-    assert f"Every week: {stick}\nLast automatic backup" in made.stdout
-    assert "same disk" in made.stderr
+    ended = backups("set", str(stick), "--every", "weekly")
+    assert f"Every week: {stick}\nLast automatic backup" in ended.stdout
+    assert "same disk" in ended.stderr
     last = json.loads(backups("now", "--json").stdout.splitlines()[-1])
     assert (last["done"], last["problem"], len(find_backups(stick))) == (True, None, 2)
     assert time.strftime("%Y", time.localtime(last["lastAt"])) in run("status").stdout

@@ -21,7 +21,9 @@ WORDS = " ".join(words_of(ME)).encode()
 @pytest.fixture
 def at_home(lichen: Any, tmp_path: Path) -> Any:
     """Return a function that runs a command in the folder ``home``."""
-    return lambda *words, **more: lichen("--home", str(tmp_path / "home"), *map(str, words), **more)
+    return lambda *arguments, **more: lichen(
+        "--home", str(tmp_path / "home"), *map(str, arguments), **more
+    )
 
 
 @pytest.fixture
@@ -42,8 +44,8 @@ def test_a_path_is_read_like_the_option_for_words(at_home: Any, tmp_path: Path) 
     file = tmp_path / "words"
     file.write_bytes(WORDS.replace(first.encode(), f"{first}x".encode(), 1))
     assert f"perhaps {first}" in at_home("identity", "import", file).err
-    given = at_home("identity", "import", WORDS.decode())
-    assert (given.code, WORDS.decode() in given.err) == (Exit.USAGE, False)
+    refused = at_home("identity", "import", WORDS.decode())
+    assert (refused.code, WORDS.decode() in refused.err) == (Exit.USAGE, False)
 
 
 def test_words_need_a_yes_and_can_be_given_up(at_home: Any, tmp_path: Path) -> None:
@@ -70,7 +72,7 @@ def test_a_backup_fills_an_empty_folder_even_after_an_interruption(
     wrong = at_home("identity", "import", stick, "--yes", stdin=" ".join(words_of(WALLET)).encode())
     assert (wrong.code, (tmp_path / "home").exists()) == (Exit.WRONG_KEY, False)
     steps = EncryptedRestore(stick, tmp_path / "home", ME).run()
-    next(each for each in steps if each.stage == "decrypt")
+    next(step for step in steps if step.stage == "decrypt")
     steps.close()
     for _again in range(2):
         assert at_home("identity", "import", stick, "--yes", stdin=WORDS).code == Exit.DONE

@@ -12,7 +12,7 @@ import pytest
 
 from lichen.feed.identity import generate_identity
 
-ANA, BO = (generate_identity(bytes([each]) * 32).id for each in (1, 2))
+ANA, BO = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 KILLER = """
 import itertools, os, signal, sys
 from lichen.cli.main import run
@@ -73,7 +73,7 @@ def test_the_same_command_finishes_after_a_kill_at_any_step(lichen: Any, tmp_pat
         )
         (result,) = lichen(*command).lines
         assert (result["old"], lichen("whoami", *home).out.strip()) == (old, result["new"])
-        authors = [each["value"]["author"] for each in lichen("log", "--json", *home).lines]
+        authors = [message["value"]["author"] for message in lichen("log", "--json", *home).lines]
         assert sorted(authors) == sorted([old, *[result["new"]] * 4]), last
         if killed.returncode != -signal.SIGKILL:
             break

@@ -30,13 +30,13 @@ WORDS = " ".join(words_of(ME)).encode()
 def at(lichen: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Return a function that runs a command in a named data folder, with the words as input."""
     monkeypatch.chdir(tmp_path)
-    return lambda home, *words: lichen("--home", home, *map(str, words), stdin=WORDS)
+    return lambda home, *arguments: lichen("--home", home, *map(str, arguments), stdin=WORDS)
 
 
 @pytest.fixture
 def backups(tmp_path: Path) -> list[Path]:
     """Return backups of ``old`` in ``stick`` with 1, 2 and 3 messages; the first is the newest."""
-    made = []
+    paths = []
 
     async def back_up() -> None:
         peer = Service(home, Settings(), (), LOCAL_API)
@@ -48,7 +48,7 @@ def backups(tmp_path: Path) -> list[Path]:
                 await peer.publish([{"type": "post", "text": "hello"}])
                 work = EncryptedBackup(peer.home.directory, stick, ME, program="", now_ms=now_ms)
                 list(work.run())
-                made.append(work.path)
+                paths.append(work.path)
         finally:
             await peer.close()
 
@@ -58,7 +58,7 @@ def backups(tmp_path: Path) -> list[Path]:
     write_secret(home, ME)
     stick.mkdir()
     asyncio.run(back_up())
-    return made
+    return paths
 
 
 def assert_restored(at: Any) -> None:
@@ -83,7 +83,7 @@ def test_a_fuller_plain_backup_beside_them_is_taken(at: Any, backups: list[Path]
     shutil.rmtree(backups[2])
     at("old", "backup", "stick/plain")
     first, *_, last = at("new", "restore", "stick", "--json").lines
-    assert [each["ownSequence"] for each in first["backups"]] == [3, 2, 1]
+    assert [backup["ownSequence"] for backup in first["backups"]] == [3, 2, 1]
     assert last["linksClosed"] == 1
     assert_restored(at)
 
@@ -96,8 +96,12 @@ def test_an_unused_identity_is_replaced_and_its_key_kept(backup: str, at: Any) -
     at("new", "status")
     unused = Path("new/secret").read_bytes()
     ended = at("new", "restore", backup)
-    (kept,) = Path("new").glob("secret.unused-*")
-    assert (ended.code, kept.read_bytes(), kept.name in ended.err) == (Exit.DONE, unused, True)
+    (unused_file,) = Path("new").glob("secret.unused-*")
+    assert (ended.code, unused_file.read_bytes(), unused_file.name in ended.err) == (
+        Exit.DONE,
+        unused,
+        True,
+    )
     assert "friend links are closed" in ended.err
     if backup == "keyless":
         assert "Put your copy here" in ended.err

@@ -39,7 +39,7 @@ def test_two_friends_bring_the_owner_back(open_peer: Any, tmp_path: Path) -> Non
         return done
 
     asyncio.run(meet(unguard, befriend))
-    ids = [each.id for each in FRIENDS[:2]]
+    ids = [friend.id for friend in FRIENDS[:2]]
     run("owner", "drill", code=4)
     run("owner", "give", *ids, "--threshold", "1", "--yes", code=2)
     assert "cannot be taken back" in run("owner", "give", *ids, code=6).stderr
@@ -51,14 +51,14 @@ def test_two_friends_bring_the_owner_back(open_peer: Any, tmp_path: Path) -> Non
     follow = {"type": "contact", "contact": OWNER.id, "following": True}
     assert run_command(tmp_path / "ben", "publish", stdin=json.dumps(follow)).returncode == 0
 
-    asked = run("new", "ask")
-    request = asked.stdout
+    asking = run("new", "ask")
+    request = asking.stdout
     words = json.loads(run("new", "ask", "--json").stdout)["words"]
     refused = run("ada", "answer", OWNER.id, stdin=request, code=6)
     assert refused.stdout == ""
-    assert all(" ".join(words) in each.stderr for each in (asked, refused))
+    assert all(" ".join(words) in ended.stderr for ended in (asking, refused))
     run("ada", "answer", ids[1], "--yes", stdin=request, code=4)
-    ada, ben = (run(each, "answer", OWNER.id, "--yes", stdin=request) for each in ("ada", "ben"))
+    ada, ben = (run(name, "answer", OWNER.id, "--yes", stdin=request) for name in ("ada", "ben"))
     assert "1, 2 needed" in run("new", "collect", stdin=ada.stdout, code=3).stderr
     assert OWNER.id in run("new", "collect", stdin=ben.stdout, code=6).stderr
     assert not (tmp_path / "new/secret").exists()
@@ -78,11 +78,11 @@ def test_answers_for_two_identities_need_a_choice(tmp_path: Path) -> None:
     run("ask", "--cancel")
     request = run("ask").stdout
     assert run("collect", stdin=answers_to(cancelled)[0]).returncode == 12
-    true, false = (answers_to(request, each, 2) for each in (OWNER, FRIENDS[4]))
+    true, false = (answers_to(request, identity, 2) for identity in (OWNER, FRIENDS[4]))
     saved = tmp_path / "answer.txt"
     saved.write_text(true[0], "utf-16", newline="\r\n")  # as PowerShell's > does
     codes = [run("collect", "--yes", str(saved)).returncode]
-    codes += [run("collect", "--yes", stdin=each).returncode for each in (*false[:2], true[1])]
+    codes += [run("collect", "--yes", stdin=answer).returncode for answer in (*false[:2], true[1])]
     assert codes == [3] * 4
     assert run("collect", "--yes", "--id", OWNER.id).returncode == 0
     assert load_identity(Home(tmp_path / "home")) == OWNER

@@ -30,8 +30,8 @@ def test_words_reach_a_pipe_only_on_request(home: Path) -> None:
     for flags in ((), ("--json",)):
         refused = run_command(home, "identity", "words", *flags)
         assert (refused.returncode, refused.stdout) == (Exit.REFUSED, "")
-    shown = run_command(home, "identity", "words", "--reveal", "--json")
-    assert json.loads(shown.stdout) == {"id": OWN.id, "words": WORDS}
+    revealed = run_command(home, "identity", "words", "--reveal", "--json")
+    assert json.loads(revealed.stdout) == {"id": OWN.id, "words": WORDS}
     sheet = run_command(home, "identity", "words", "--reveal").stdout
     checked = run_command(home, "identity", "check", "--json", stdin=sheet)
     assert json.loads(checked.stdout) == {"id": OWN.id, "isChecked": True}
@@ -57,10 +57,10 @@ def test_wrong_words_are_explained_and_not_repeated(home: Path, tmp_path: Path) 
     assert "Word 7" in logged
     assert WORDS[6] not in logged
 
-    given = run_command(home, "identity", "check", "--words", " ".join(WORDS))
-    assert given.returncode == Exit.USAGE
-    assert "history" in given.stderr
-    assert WORDS[6] not in given.stderr
+    refused = run_command(home, "identity", "check", "--words", " ".join(WORDS))
+    assert refused.returncode == Exit.USAGE
+    assert "history" in refused.stderr
+    assert WORDS[6] not in refused.stderr
 
 
 @pytest.mark.unix("needs a pseudo-terminal")

@@ -44,7 +44,7 @@ def test_they_are_offered_after_the_check_and_refuse_bad_folders(
             refused = await site.post(PATH, {"act": "choose", "folder": folder})
             assert (refused.status_code, text in refused.text) == (400, True)
         assert (await site.post(PATH, {"act": "now"})).status_code == 400
-        assert "backups" not in {each["check"] for each in await site.call("lichen.doctor")}
+        assert "backups" not in {finding["check"] for finding in await site.call("lichen.doctor")}
 
     visit(scene)
     assert not list(tmp_path.rglob(backup_folder.MARKER_FILE))

@@ -134,14 +134,14 @@ def test_each_kind_of_backup_is_restored(
 
 def test_a_backup_that_does_not_fit_changes_nothing(visit: Any, stick: Path) -> None:
     async def scene(site: Any) -> None:
-        for fields, told in (
+        for fields, message in (
             ({"folder": str(stick / "absent")}, "There is no folder"),
             ({"folder": str(stick.parent / "lost")}, "There is no backup"),
             ({"folder": str(stick / "without")}, "needs your recovery words"),
             ({"folder": str(stick), "words": WALLET_WORDS}, "another identity"),
         ):
             refused = await site.post(RETURN, fields)
-            assert (refused.status_code, told in refused.text) == (400, True), told
+            assert (refused.status_code, message in refused.text) == (400, True), message
         log = stick / "with" / "log.db"
         log.write_bytes(log.read_bytes()[:-1])
         await site.post(RETURN, {"folder": str(log.parent)})
@@ -201,7 +201,7 @@ def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
 ) -> None:
     folder = tmp_path / "The Joneses'"
     home = tmp_path / "site"
-    made = []
+    backups = []
 
     async def before(site: Any) -> None:
         await take(site, ME.id, words=WORDS)
@@ -209,14 +209,14 @@ def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
         await FriendLinks.of(site.service).add(bytes(32), "link", "", 7)
         for now_ms in (4e12, 1e12):
             await site.call("publish", {"type": "post", "text": "hello"})
-            made.append(EncryptedBackup(home, folder, ME, program="", now_ms=now_ms))
-            list(made[-1].run())
+            backups.append(EncryptedBackup(home, folder, ME, program="", now_ms=now_ms))
+            list(backups[-1].run())
 
     async def after(site: Any) -> None:
         await site.post(RETURN, {"words": WORDS, "folder": str(folder)})
         chosen, others = (await site.get(CONFIRM)).text.split("Other backups:")
-        assert made[1].path.name in chosen
-        assert made[0].path.name in others
+        assert backups[1].path.name in chosen
+        assert backups[0].path.name in others
         assert "will stop working" in others
         await take(site, ME.id, words=WORDS, folder=str(folder))
         assert site.service.store.log.received(ME.id) == 2

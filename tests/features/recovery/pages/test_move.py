@@ -18,8 +18,8 @@ PATH = "/recovery/move"
 
 
 def hidden_fields(page: str) -> dict[str, str]:
-    found = re.findall(r'type="hidden" name="([\w-]+)" value="([^"]*)"', page)
-    return {name: unescape(value) for name, value in found}
+    pairs = re.findall(r'type="hidden" name="([\w-]+)" value="([^"]*)"', page)
+    return {name: unescape(value) for name, value in pairs}
 
 
 def test_the_form_moves_once_without_the_ticked_entries(visit: Any, writer: Any) -> None:
@@ -115,12 +115,12 @@ def test_the_preview_has_words_for_lichens_own_facts(
 @pytest.mark.unix("git")
 def test_each_repository_is_handed_over_or_stays_by_a_named_choice(visit: Any) -> None:
     def chosen(page: str) -> dict[str, str]:
-        found = re.findall(r'type="radio" value="(\w+)" name="(repository-[^"]+)" checked', page)
-        return {name: value for value, name in found}
+        pairs = re.findall(r'type="radio" value="(\w+)" name="(repository-[^"]+)" checked', page)
+        return {name: value for value, name in pairs}
 
     async def scene(site: Any) -> None:
         ids = [(await site.call("git.create", {"name": name}))["id"] for name in ("new", "old")]
-        moving, staying = (f"repository-{each}" for each in ids)
+        moving, staying = (f"repository-{repository_id}" for repository_id in ids)
         page = (await site.get(PATH)).text
         assert chosen(page) == {moving: "on", staying: "on"}
         assert page.count("Leave it with my old identity") == 2
@@ -130,7 +130,9 @@ def test_each_repository_is_handed_over_or_stays_by_a_named_choice(visit: Any) -
         await site.post(PATH, form | {"claim": "on"})
         await site.reopen()
         moved = await site.call("lichen.lastMove", {"private": True})
-        handed = {each["name"]: each["isHandedOver"] for each in moved["repositories"]}
+        handed = {
+            repository["name"]: repository["isHandedOver"] for repository in moved["repositories"]
+        }
         assert handed == {"new": True, "old": False}
 
     visit(scene)

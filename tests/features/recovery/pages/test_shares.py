@@ -33,7 +33,7 @@ def test_giving_checking_and_helping() -> None:
         assert ada.get("/activity").text.count("gave you a share") == 1
         assert ada.call("private.conversations") == []
 
-        real, false = (ShareRequest(bytes([each]) + bytes(31)) for each in (9, 16))
+        real, false = (ShareRequest(bytes([first_byte]) + bytes(31)) for first_byte in (9, 16))
         form = {"owner": owner.id, "request": false.text}
         for compared in "", "yes", " ".join(real.words):
             page = ada.post(f"{PATH}/help", {**form, "compared": compared})
@@ -54,8 +54,8 @@ def test_coming_back_publishes_nothing_and_erases_the_request(visit: Any) -> Non
         assert "You keep no shares" in (await site.get(f"{PATH}/help")).text
         await site.post(path, {"act": "ask"})
         answers = answers_to(code_in(await site.get(path)))
-        for each in answers[:2]:
-            await site.post(path, {"act": "add", "answer": each})
+        for answer in answers[:2]:
+            await site.post(path, {"act": "add", "answer": answer})
         assert (await site.post(path, use)).headers["location"] == path
         await site.reopen()
         assert (

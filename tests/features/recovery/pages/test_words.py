@@ -22,8 +22,8 @@ def text_of(html: str) -> str:
 
 def has_words(text: str, words: list[str]) -> bool:
     """Return whether three successive words appear; a single one may be part of any text."""
-    found = " ".join(re.findall("[a-z]+", text_of(text)))
-    return any(" ".join(words[at : at + 3]) in found for at in range(len(words) - 2))
+    plain_text = " ".join(re.findall("[a-z]+", text_of(text)))
+    return any(" ".join(words[at : at + 3]) in plain_text for at in range(len(words) - 2))
 
 
 def test_words_are_shown_on_request_and_checked_while_hidden(visit: Any) -> None:
@@ -37,7 +37,7 @@ def test_words_are_shown_on_request_and_checked_while_hidden(visit: Any) -> None
 
         asking = (await site.get(CHECK)).text
         places = re.findall(r'name="word-(\d+)"', asking)
-        answers = {f"word-{place}": words[int(place) - 1] for place in places}
+        answers = {f"word-{position}": words[int(position) - 1] for position in places}
         assert len(answers) == 3
         for wrong in ({}, {"word-1": words[0]}, answers | {f"word-{places[1]}": "unlisted"}):
             refused = await site.post(CHECK, wrong)
@@ -72,7 +72,7 @@ def test_words_are_in_no_other_page_twin_method_or_file(visit: Any) -> None:
         service = site.service
         words = words_of(service.keyring.identity)
         sheet = (await site.post(WORDS, {})).text
-        await site.post(CHECK, {f"word-{place}": words[place - 1] for place in (1, 2, 3)})
+        await site.post(CHECK, {f"word-{position}": words[position - 1] for position in (1, 2, 3)})
         seen = re.findall(r'(?:href|src|action)="([^"]*)"', sheet)
         token, _ = await create_token(service.store.local, "all", 0, ["admin"])
         bearer = {"authorization": f"Bearer {token}"}

@@ -34,8 +34,10 @@ class World:
             self.looked_up.append(host)
             if host not in self.names:
                 raise socket.gaierror(socket.EAI_NONAME, "no such name")
-        found = self.names.get(host, [host])
-        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (each, port)) for each in found]
+        addresses = self.names.get(host, [host])
+        return [
+            (socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses
+        ]
 
     @asynccontextmanager
     async def serve(
@@ -95,18 +97,18 @@ class World:
 
 @pytest.fixture(autouse=True)
 def world(monkeypatch: pytest.MonkeyPatch) -> World:
-    made = World()
+    world = World()
     really_open = SocketAddress.open
 
     async def open_here(endpoint: SocketAddress) -> socket.socket:
-        made.dialled.append(endpoint.sockaddr)
+        world.dialled.append(endpoint.sockaddr)
         if endpoint.sockaddr[0] != HERE:
             raise ConnectionRefusedError
         return await really_open(endpoint)
 
-    monkeypatch.setattr(socket, "getaddrinfo", made.look_up)
+    monkeypatch.setattr(socket, "getaddrinfo", world.look_up)
     monkeypatch.setattr(SocketAddress, "open", open_here)
-    return made
+    return world
 
 
 @pytest.fixture

@@ -58,12 +58,12 @@ def test_redirects_within_the_origin_go_to_the_address_that_was_checked(
     world.names["room.example"].insert(0, PUBLIC)
     answers = moved("/b", 307), moved("c", 303), OK + b'{"a":1}'
     assert ask(*answers, method="POST", body={"id": 2}) == (200, {"a": 1})
-    assert [each.split(b" HTTP")[0] for each in heard] == [
+    assert [request.split(b" HTTP")[0] for request in heard] == [
         b"POST /%C3%A4%20b?t=secret",
         b"POST /b",
         b"GET /c",
     ]
-    assert [each.endswith(b'{"id":2}') for each in heard] == [True, True, False]
+    assert [request.endswith(b'{"id":2}') for request in heard] == [True, True, False]
     assert b"Accept: application/json" in heard[0]
     assert world.looked_up == ["room.example"]
 

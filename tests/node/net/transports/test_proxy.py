@@ -80,10 +80,10 @@ def test_a_change_ends_direct_connections_and_nothing_falls_back(
 
 def test_what_was_found_before_a_change_is_not_dialled(world: Any) -> None:
     route = Route()
-    (found,) = asyncio.run(route.find("room.example", 1))
+    (endpoint,) = asyncio.run(route.find("room.example", 1))
     route.change(Proxy("127.0.0.1", 1))
     with pytest.raises(ProxyError, match="proxy-changed"):
-        asyncio.run(found.open())
+        asyncio.run(endpoint.open())
     assert world.dialled == []
 
 
@@ -108,8 +108,8 @@ def test_refusals_have_reasons(answer: bytes, reason: str, world: Any) -> None:
         async with world.serve(talk) as port:
             route = Route()
             route.change(Proxy("127.0.0.1", port))
-            (found,) = await route.find("room.example", 1)
+            (endpoint,) = await route.find("room.example", 1)
             with pytest.raises(ProxyError, match=reason):
-                await found.open()
+                await endpoint.open()
 
     asyncio.run(run())

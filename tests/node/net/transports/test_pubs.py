@@ -42,8 +42,8 @@ async def dialling(folder: Path, **settings: Any) -> AsyncIterator[Service]:
 
 async def offered(service: Service, *authors: Any) -> list[str]:
     """Ingest the authors' messages, and return the hosts that are offered then."""
-    for each in authors:
-        stored = service.store.ingest(each.after(0), verifies_all=True)
+    for writer in authors:
+        stored = service.store.ingest(writer.after(0), verifies_all=True)
         service.shell.ingested(await asyncio.wrap_future(stored), None)
     await asyncio.wrap_future(service.store.wait_folded())
     service.set_hops(2)  # brings the follow graph up to date
@@ -82,7 +82,7 @@ def test_a_name_is_checked_at_every_dial(
             await offered(own, friend)
 
             def errors() -> list[str | None]:
-                return [each.last_error for each in own.shell.core.choices(0).candidates]
+                return [candidate.last_error for candidate in own.shell.core.choices(0).candidates]
 
             await until(lambda: errors() == ["connection-refused"])
             assert set(world.dialled) == {(PUBLIC, port)}
@@ -162,7 +162,7 @@ def test_an_announced_pub_brings_messages(
             key = pub.keyring.id
             await pub.publish([{"type": "post", "text": "hello"}])
             await own.publish([encode_follow(key), announce("127.0.0.1", key, pub.listeners.port)])
-            await until(lambda: [each.brought for each in own.shell.core.choices(0).links] == [1])
+            await until(lambda: [link.brought for link in own.shell.core.choices(0).links] == [1])
             assert own.shell.core.choices(0).links[0].source == "pub"
             own.candidates.set_pubs(uses_pubs=False)
             await until(lambda: not own.shell.core.choices(0).links)

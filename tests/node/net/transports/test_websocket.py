@@ -30,9 +30,9 @@ def test_messages_travel_both_ways_behind_tls(
             world.serve(partial(world.relay, web_port(bob)), tls) as port,
             open_peer() as ada,
         ):
-            for one, other in ((ada, bob), (bob, ada)):
-                follow = {"type": "contact", "contact": other.keyring.id, "following": True}
-                await one.publish([follow, *[{"type": "filler", "text": "x" * 7000}] * 99])
+            for follower, followed in ((ada, bob), (bob, ada)):
+                follow = {"type": "contact", "contact": followed.keyring.id, "following": True}
+                await follower.publish([follow, *[{"type": "filler", "text": "x" * 7000}] * 99])
             calls = OfflineClient(ada)
             rest = f"{port}/ssb~shs:{bob.keyring.id[1:45]}"
             with pytest.raises(ApiError, match="certificate"):
