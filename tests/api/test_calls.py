@@ -96,12 +96,12 @@ def test_call_on_a_peer_that_has_stopped(open_peer: OpenPeer, open_calls: OpenCa
 def test_call_that_is_ended_as_it_begins_leaves_nothing_behind(
     open_peer: OpenPeer, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = []
+    sessions = []
     original = LocalSession.__init__
 
     def note(session: LocalSession, *arguments: Any) -> None:
         original(session, *arguments)
-        made.append(session)
+        sessions.append(session)
 
     monkeypatch.setattr(LocalSession, "__init__", note)
 
@@ -119,7 +119,7 @@ def test_call_that_is_ended_as_it_begins_leaves_nothing_behind(
             while 101 not in answered:
                 events = await program.receive()
                 answered += [event.call for event in events if hasattr(event, "call")]
-            (session,) = made
+            (session,) = sessions
             await until(lambda: not session._tasks)
             assert session._inbound == {}
             program.socket.close()
@@ -152,9 +152,9 @@ def test_error_crosses_the_socket_in_english_and_can_be_translated(
         async with open_peer(), open_calls() as calls:
             with pytest.raises(ApiError) as refused:
                 await calls.call("get", "x")
-            fault = refused.value
-            assert (fault.slug, fault.message) == ("usage", "'x' is not a message id.")
-            assert fault.translate(words_for("de")) == (
+            error = refused.value
+            assert (error.slug, error.message) == ("usage", "'x' is not a message id.")
+            assert error.translate(words_for("de")) == (
                 "'x' ist keine Nachrichten-ID.",
                 "Erwartetes Format: %…=.sha256",
             )

@@ -20,7 +20,7 @@ POST = {"type": "post", "text": "hello"}
 
 async def fold_all(store: Any) -> None:
     """Wait for every view that the doctor reports, the private ones too."""
-    await asyncio.wrap_future(store.wait_folded(*(each.name for each in store.views.progress())))
+    await asyncio.wrap_future(store.wait_folded(*(view.name for view in store.views.progress())))
 
 
 async def examine(calls: Any) -> dict[str, Any]:
@@ -36,12 +36,12 @@ def test_doctor_of_a_healthy_peer(open_peer: OpenPeer, open_calls: OpenCalls) ->
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish([POST])
             await fold_all(peer.store)
-            found = await examine(calls)
-            bad = {name for name, each in found.items() if each["verdict"] != "ok"}
+            findings = await examine(calls)
+            bad = {name for name, finding in findings.items() if finding["verdict"] != "ok"}
             assert bad <= {"network", "disk"}
-            assert "Messages 1, people 1" in found["log"]["words"]
+            assert "Messages 1, people 1" in findings["log"]["words"]
             secret = peer.home.secret.read_text()
-            assert not any(each["words"] in secret for each in found.values())
+            assert not any(finding["words"] in secret for finding in findings.values())
 
     asyncio.run(run())
 
@@ -61,12 +61,12 @@ def test_doctor_names_a_remedy_for_each_error(
             monkeypatch.setattr(
                 doctor_module.time, "gmtime", lambda: time.struct_time([1970] + [1] * 8)
             )
-            found = await examine(calls)
-            assert found["secret"]["verdict"] == "fail"
-            assert found["secret"]["remedy"].startswith(("chmod 600 ", "icacls "))
+            findings = await examine(calls)
+            assert findings["secret"]["verdict"] == "fail"
+            assert findings["secret"]["remedy"].startswith(("chmod 600 ", "icacls "))
             for check in ("clock", "disk", "log", "publishing", "network"):
-                assert found[check]["verdict"] == "warn", check
-            assert alice.id in found["log"]["words"]
+                assert findings[check]["verdict"] == "warn", check
+            assert alice.id in findings["log"]["words"]
 
     asyncio.run(run())
 
@@ -85,7 +85,7 @@ def test_doctor_finds_a_damaged_log(open_peer: OpenPeer, open_calls: OpenCalls) 
             path = peer.home.directory / "log.db"
         damage(path)
         async with open_peer() as peer, open_calls() as calls:
-            found = await examine(calls)
-            assert found["log"]["verdict"] == "fail"
+            findings = await examine(calls)
+            assert findings["log"]["verdict"] == "fail"
 
     asyncio.run(run())

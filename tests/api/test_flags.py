@@ -79,18 +79,18 @@ def members_of(name: str) -> tuple[str, ...]:
 
 
 def camel(flag: str) -> str:
-    return re.sub("-(.)", lambda found: found[1].upper(), flag)
+    return re.sub("-(.)", lambda match: match[1].upper(), flag)
 
 
 def commands(group: click.Group, path: str = "") -> Iterator[tuple[str, Callable[..., object]]]:
     """Yield the name and function of each command."""
     context = click.Context(group)
     for name in group.list_commands(context):
-        found: Any = group.get_command(context, name)
-        if isinstance(found, click.Group):
-            yield from commands(found, f"{path}{name} ")
+        command: Any = group.get_command(context, name)
+        if isinstance(command, click.Group):
+            yield from commands(command, f"{path}{name} ")
         else:
-            run = getattr(found.callback, "args", [found.callback])[0]
+            run = getattr(command.callback, "args", [command.callback])[0]
             yield path + name, inspect.getclosurevars(run).nonlocals["function"]
 
 
@@ -114,23 +114,25 @@ def named_in(function: FunctionType) -> tuple[set[str], set[FunctionType]]:
     for node in nodes:
         if isinstance(node, ast.ImportFrom) and FOLLOWED.match(node.module or ""):
             for alias in node.names:
-                found = getattr(import_module(node.module or ""), alias.name, None)
+                imported = getattr(import_module(node.module or ""), alias.name, None)
                 name = alias.asname or alias.name
-                scope[name] = found or import_module(f"{node.module}.{alias.name}")
+                scope[name] = imported or import_module(f"{node.module}.{alias.name}")
 
     def value(node: ast.AST) -> object:
         if isinstance(node, ast.Attribute):
             return getattr(value(node.value), node.attr, None)
         return scope.get(node.id) if isinstance(node, ast.Name) else None
 
-    tested = {inner for node in nodes for each in types_in(node) for inner in ast.walk(each)}
+    tested = {
+        inner for node in nodes for type_node in types_in(node) for inner in ast.walk(type_node)
+    }
     values = [value(node) for node in nodes if node not in tested]
-    methods = {getattr(each, "METHOD", "") for each in values if isinstance(each, type)}
+    methods = {getattr(referent, "METHOD", "") for referent in values if isinstance(referent, type)}
     calls = [node for node in nodes if isinstance(node, ast.Call) and node.args]
-    first = [each.args[0] for each in calls if ast.unparse(each.func).endswith(".call")]
-    methods |= {each.value for each in first if isinstance(each, ast.Constant)}
-    functions = {each for each in values if isinstance(each, FunctionType)}
-    return methods, {each for each in functions if each.__module__.startswith("lichen.")}
+    first = [call.args[0] for call in calls if ast.unparse(call.func).endswith(".call")]
+    methods |= {argument.value for argument in first if isinstance(argument, ast.Constant)}
+    functions = {referent for referent in values if isinstance(referent, FunctionType)}
+    return methods, {callee for callee in functions if callee.__module__.startswith("lichen.")}
 
 
 def methods_called(function: Any) -> set[str]:
@@ -138,14 +140,14 @@ def methods_called(function: Any) -> set[str]:
     todo = {function}
     while todo:
         seen |= todo
-        todo = {each for one in todo for each in named_in(one)[1]} - seen
-    return {name for each in seen for name in named_in(each)[0]} & SIGNING
+        todo = {callee for caller in todo for callee in named_in(caller)[1]} - seen
+    return {name for caller in seen for name in named_in(caller)[0]} & SIGNING
 
 
 def flags_of(function: Any) -> set[str]:
     options = getattr(function, "__click_params__", [])
-    spelled = (each for option in options for each in option.opts + option.secondary_opts)
-    return {each.removeprefix("--") for each in spelled if each.startswith("--")}
+    spelled = (spelling for option in options for spelling in option.opts + option.secondary_opts)
+    return {spelling.removeprefix("--") for spelling in spelled if spelling.startswith("--")}
 
 
 def test_every_flag_that_changes_what_is_signed_is_a_member_or_refused() -> None:
@@ -158,7 +160,7 @@ def test_every_flag_that_changes_what_is_signed_is_a_member_or_refused() -> None
             met |= {(name, flag) for flag in flags_of(function)}
             known = {*SIGN_THE_SAME.split(), *HARMLESS.get((command, name), "").split()}
             others = flags_of(function) - known - FLAGS.get(name, {}).keys()
-            if lacking := sorted(each for each in others if camel(each) not in members_of(name)):
+            if lacking := sorted(flag for flag in others if camel(flag) not in members_of(name)):
                 dropped[command, name] = " ".join(lacking)
     assert dropped == {}
     assert SIGNING - called == {*WITHOUT_COMMAND.split()}

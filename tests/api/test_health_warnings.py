@@ -14,8 +14,8 @@ pytestmark = pytest.mark.anyio
 
 
 async def test_a_feature_warns_although_it_is_not_in_use(open_peer: Any) -> None:
-    found: list[Finding] = []
-    check = Check("battery", "Battery", "data", lambda _service: found)
+    findings: list[Finding] = []
+    check = Check("battery", "Battery", "data", lambda _service: findings)
     feature = Feature("power", "Power", {}, {}, is_used=lambda _: False, health_checks=[check])
     async with open_peer("ana", has_lan=False, has_pubs=False) as service:
         service.features = (*service.features, feature)
@@ -23,7 +23,7 @@ async def test_a_feature_warns_although_it_is_not_in_use(open_peer: Any) -> None
             "status": "ok"
         }
 
-        found.append(Finding("battery", "warn", "The battery is low.", "Charge it."))
+        findings.append(Finding("battery", "warn", "The battery is low.", "Charge it."))
         health = await run_lichen(service, "health")
         assert (health.returncode, health.stdout) == (0, "ok\n")
         assert "The battery is low. Charge it." in health.stderr

@@ -41,13 +41,13 @@ def both(request: pytest.FixtureRequest, open_peer: OpenPeer, open_calls: OpenCa
 
 
 def flat(tree: dict[str, Any], path: str = "") -> dict[str, str]:
-    found = {}
+    kinds = {}
     for name, kind in tree.items():
         if isinstance(kind, dict):
-            found |= flat(kind, f"{path}{name}.")
+            kinds |= flat(kind, f"{path}{name}.")
         else:
-            found[path + name] = kind
-    return found
+            kinds[path + name] = kind
+    return kinds
 
 
 async def collect(source: AsyncIterator[Any]) -> list[Any]:
@@ -95,13 +95,13 @@ def test_every_method_of_the_manifest_answers_or_fails_with_a_reason(
                             await calls.call(name, *args)
                         else:
                             await collect(calls.source(name, *args))
-                    except ApiError as fault:
-                        faults.append((name, args, fault))
+                    except ApiError as error:
+                        faults.append((name, args, error))
             assert len(faults) > len(manifest)
-            for name, args, fault in faults:
-                assert fault.slug in EXIT_CODES, (name, args)
-                assert fault.message.strip(), (name, args)
-                assert "Internal error in the peer" not in fault.message, (name, args)
+            for name, args, error in faults:
+                assert error.slug in EXIT_CODES, (name, args)
+                assert error.message.strip(), (name, args)
+                assert "Internal error in the peer" not in error.message, (name, args)
 
     asyncio.run(run())
 
@@ -138,8 +138,8 @@ def test_bounds_and_directions_of_streams(both: Any) -> None:
 
             async def texts(name: str, **options: Any) -> list[str]:
                 options = {"keys": False, "id": own, **options}
-                found = await collect(calls.source(f"lichen.{name}", options))
-                return [int(value["content"]["text"]) for value in found]
+                messages = await collect(calls.source(f"lichen.{name}", options))
+                return [int(value["content"]["text"]) for value in messages]
 
             everything = list(range(250))
             for name in ("createLogStream", "createUserStream", "createHistoryStream"):
@@ -171,8 +171,8 @@ def test_publish_many_is_all_or_nothing(both: Any) -> None:
                 await calls.call("lichen.publishMany", [POST, POST, {"type": "x"}, POST])
             assert refused.value.slug == "invalid"
             assert await collect(calls.source("createLogStream")) == []
-            made = await calls.call("lichen.publishMany", [POST, POST])
-            assert [message["sequence"] for message in made] == [1, 2]
+            messages = await calls.call("lichen.publishMany", [POST, POST])
+            assert [message["sequence"] for message in messages] == [1, 2]
             assert await calls.call("lichen.publishMany", []) == []
             for wrong in (None, "post", {"type": "post"}):
                 with pytest.raises(ApiError, match="takes a list") as refused:
@@ -352,9 +352,9 @@ def test_odd_text_and_numbers_survive(both: Any) -> None:
     async def run() -> None:
         async with both() as calls:
             content = {"type": "post", "text": "\u0000 \u2028 \U0001f33f", "n": 1e21, "m": -0.0}
-            made = await calls.call("publish", content)
-            assert made["value"]["content"] == content
-            assert await calls.call("get", made["key"]) == made["value"]
+            message = await calls.call("publish", content)
+            assert message["value"]["content"] == content
+            assert await calls.call("get", message["key"]) == message["value"]
 
     asyncio.run(run())
 
@@ -363,8 +363,8 @@ def test_answers_keep_the_bytes_of_a_message(both: Any, tmp_path: Path) -> None:
     async def run() -> None:
         async with both() as calls:
             content = {"type": "post", "10": 1, "9": 2, "n": 0.1, "text": "é"}
-            made = await calls.call("publish", content)
-            text = json.dumps(made["value"]["content"], ensure_ascii=False)
+            message = await calls.call("publish", content)
+            text = json.dumps(message["value"]["content"], ensure_ascii=False)
             assert text == '{"9": 2, "10": 1, "type": "post", "n": 0.1, "text": "é"}'
 
     asyncio.run(run())

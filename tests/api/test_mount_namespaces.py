@@ -94,7 +94,7 @@ def test_a_place_that_the_peer_does_not_share_is_refused(
     for folder in ("tmp", "private-tmp", "home"):
         (tmp_path / folder / "file").write_text(folder)
     (tmp_path / "backups/link").symlink_to(tmp_path / "tmp")
-    for *command, place, cause in (
+    for *command, relative_path, cause in (
         ("backup", "tmp/new/deeper", NOT_SHARED),
         ("backup", "backups/link/new", NOT_SHARED),
         ("backup", "home/new", NOT_SHARED),
@@ -107,7 +107,7 @@ def test_a_place_that_the_peer_does_not_share_is_refused(
         ("import", "home/file", NOT_SHARED),
         ("host", "restore", "tmp", NOT_SHARED),
     ):
-        refused = run_command(data, *command, str(tmp_path / place))
+        refused = run_command(data, *command, str(tmp_path / relative_path))
         assert refused.returncode == Exit.REFUSED, (command, refused.stderr)
         assert cause in refused.stderr
         assert f"such as {tmp_path / 'backups'}." in refused.stderr

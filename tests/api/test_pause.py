@@ -33,8 +33,8 @@ async def sync(who: Service, friend: Any) -> tuple[Any, str]:
     """Return the report of an exchange with a friend, and the friend's state."""
     address = events.Address(friend.listeners.addresses()[0], friend.keyring.id, autoconnect=False)
     who.shell.deliver(events.AddressAdded(address))
-    report: Any = [each async for each in OfflineClient(who).source("lichen.sync", {})][-1]
-    return report, next(each["state"] for each in report["peers"] if each["id"] == address.peer)
+    report: Any = [progress async for progress in OfflineClient(who).source("lichen.sync", {})][-1]
+    return report, next(peer["state"] for peer in report["peers"] if peer["id"] == address.peer)
 
 
 async def copy_of_me(open_peer: Any, tmp_path: Path, friend: Service) -> None:
@@ -71,7 +71,7 @@ def test_a_fork_is_found_whichever_branch_is_longer(
             with pytest.raises(ApiError, match="two different versions of your message 2"):
                 await post(copy, "more")
             assert (await client.call("lichen.health"))["status"] == "paused"
-            findings = {each["check"]: each for each in await client.call("lichen.doctor")}
+            findings = {finding["check"]: finding for finding in await client.call("lichen.doctor")}
             assert findings["publishing"]["verdict"] == "fail"
 
     asyncio.run(scene())

@@ -170,7 +170,7 @@ def test_apps_say_which_of_their_methods_only_read(open_calls: OpenCalls, tmp_pa
             async with open_client(home, Settings(), all_apps()) as calls:
                 (item,) = [item async for item in calls.source("createLogStream")]
                 assert await read(calls, "social.thread", item["key"]) == ["one"]
-                found = await calls.call("social.search", {"query": "one"})
-                assert found["count"] == 1
+                hits = await calls.call("social.search", {"query": "one"})
+                assert hits["count"] == 1
 
     asyncio.run(run())

@@ -66,9 +66,9 @@ def test_programs_learn_which_signatures_are_not_checked_yet(
 
             async def received() -> list[Any]:
                 streams = ("createLogStream", "createHistoryStream", "messagesByType", "links")
-                found = [item for name in streams async for item in calls.source(name, whole)]
+                messages = [item for name in streams async for item in calls.source(name, whole)]
                 key = anna.messages[0].key
-                return [*found, await calls.call("get", {"id": key, "meta": True})]
+                return [*messages, await calls.call("get", {"id": key, "meta": True})]
 
             items = await received()
             assert len(items) == 13
@@ -163,7 +163,7 @@ def test_slow_reader_stops_the_link_and_not_the_memory(
             (queue,) = calls._waiting.values()
             await until(lambda: queue.qsize() > limits.LOCAL_STREAM_ITEMS)
             async with open_calls() as later:
-                assert len([each async for each in later.source("createLogStream")]) == 600
+                assert len([message async for message in later.source("createLogStream")]) == 600
             assert queue.qsize() < 500, "a reader that waits is sent no more"
             assert sequences(await take(stream, 599))[-1] == 600
 

@@ -71,7 +71,7 @@ async def refusal(site: Any, name: str, *args: Any) -> ApiError:
 
 def test_every_method_is_known_to_publish_or_not() -> None:
     methods = methods_of(load_apps())
-    changing = {name for name, each in methods.items() if each.reads != "always"}
+    changing = {name for name, method in methods.items() if method.reads != "always"}
     assert changing - {*OTHERS.split()} == publishers.PUBLISHING
     untyped = {name for name in publishers.PUBLISHING if methods[name].request is None}
     assert untyped == publishers.UNTYPED.keys()
@@ -203,25 +203,25 @@ def test_an_ignored_private_id_or_bare_argument_is_refused(visit: Any, writer: A
 
 def test_named_people_must_be_the_readers(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one = writer(1).id
-        two = writer(2).id
-        await site.call("groups.create", {"name": "Street", "people": [one, two]})
+        ada = writer(1).id
+        bob = writer(2).id
+        await site.call("groups.create", {"name": "Street", "people": [ada, bob]})
         await site.call("circles.create", {"name": "Lane", "private": True})
         chat = {"group": "Street", "text": "x"}
-        letter = {"people": [one], "text": "x"}
+        letter = {"people": [ada], "text": "x"}
         for member in ("to", "recps", "people", "person"):
             for more in ({}, {"dryRun": True}):
-                error = await refusal(site, "groups.write", chat | more | {member: [one]})
+                error = await refusal(site, "groups.write", chat | more | {member: [ada]})
                 assert error.message == f"groups.write would ignore {member} and publish."
-                await site.call("groups.write", chat | more | {member: [two, one]})
+                await site.call("groups.write", chat | more | {member: [bob, ada]})
         assert (
             "ignore group"
             in (await refusal(site, "private.write", letter | {"group": "Lane"})).message
         )
-        error = await refusal(site, "groups.create", {"name": "x", "to": [one]})
+        error = await refusal(site, "groups.create", {"name": "x", "to": [ada]})
         assert error.hint.endswith("groups.create {people}")
-        await site.call("groups.create", {"name": "x", "people": [one], "to": one})
-        await site.call("private.write", letter | {"recps": [site.own, {"link": one}]})
+        await site.call("groups.create", {"name": "x", "people": [ada], "to": ada})
+        await site.call("private.write", letter | {"recps": [site.own, {"link": ada}]})
 
     visit(scene)
 
@@ -258,8 +258,8 @@ def test_a_dry_run_is_refused_like_the_real_call(visit: Any, writer: Any) -> Non
 
 def test_the_query_of_a_url_is_not_dropped(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await site.call("lichen.createToken", {"name": "x", "scopes": ["call:social.post"]})
-        headers = {"authorization": f"Bearer {made['token']}"}
+        grant = await site.call("lichen.createToken", {"name": "x", "scopes": ["call:social.post"]})
+        headers = {"authorization": f"Bearer {grant['token']}"}
         site.browser.cookies.clear()
 
         async def status(query: str) -> Any:
@@ -338,8 +338,8 @@ def test_the_socket_and_http_refuse_too(open_peer: Any, visit: Any) -> None:
                     await client.sink("blobs.add", {member: True}, items=[b"door code"])
 
     async def scene(site: Any) -> None:
-        made = await site.call("lichen.createToken", {"name": "x", "scopes": ["publish"]})
-        headers = {"authorization": f"Bearer {made['token']}"}
+        grant = await site.call("lichen.createToken", {"name": "x", "scopes": ["publish"]})
+        headers = {"authorization": f"Bearer {grant['token']}"}
         site.browser.cookies.clear()
         body = [POST, {"private": True}]
         answer = await site.browser.post("/api/v1/publish", json=body, headers=headers)
@@ -366,8 +366,10 @@ def test_no_method_publishes_plain_text_about_a_private_message(visit: Any) -> N
     async def scene(site: Any) -> None:
         lane = (await site.call("circles.create", {"name": "Lane", "private": True}))["id"]
         town = (await site.call("circles.create", {"name": "Town"}))["id"]
-        said = dict.fromkeys(("name", "text", "title", "tag", "reason", "description"), "secret")
-        said |= {"side": "have", "start": "2099-01-01 10:00", "zone": "UTC"}
+        arguments = dict.fromkeys(
+            ("name", "text", "title", "tag", "reason", "description"), "secret"
+        )
+        arguments |= {"side": "have", "start": "2099-01-01 10:00", "zone": "UTC"}
         keys = [lane, (await site.call("publish", POST | {"recps": [site.own]}))["key"]]
         for name, more in [
             ("git.create", {"recps": []}),
@@ -376,15 +378,17 @@ def test_no_method_publishes_plain_text_about_a_private_message(visit: Any) -> N
             ("market.add", {}),
             ("gatherings.create", {}),
         ]:
-            keys.append((await site.call(name, said | more | {"circle": lane}))["id"])
+            keys.append((await site.call(name, arguments | more | {"circle": lane}))["id"])
         count = len(site.own_messages())
         for name in sorted(publishers.PUBLISHING):
             for member in subjects.intersection(members_of(site.service.methods[name])):
-                for members in (said, {"circle": town}, said | {"circle": town}):
+                for members in (arguments, {"circle": town}, arguments | {"circle": town}):
                     for key in keys:
                         with suppress(ApiError):
                             await site.call(name, members | {member: key})
-            assert not [each for each in site.own_messages()[count:] if type(each) is dict], name
+            assert not [
+                content for content in site.own_messages()[count:] if type(content) is dict
+            ], name
         assert len(site.own_messages()) > count
 
     visit(scene)

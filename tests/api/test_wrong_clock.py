@@ -38,8 +38,8 @@ def post(text: str) -> dict[str, str]:
 def written(somebody: Any, claimed_ms: float) -> RawMessage:
     """Return an author's first message, with a claimed time."""
     data = b'{"type":"post","text":"x"}'
-    made = ClassicFormat().create(data, somebody.identity, None, claimed_ms)
-    return RawMessage(made.author, made.sequence, made.data)
+    message = ClassicFormat().create(data, somebody.identity, None, claimed_ms)
+    return RawMessage(message.author, message.sequence, message.data)
 
 
 def texts(items: list[Any]) -> list[str]:
@@ -96,8 +96,8 @@ def test_a_claim_from_the_future_is_not_believed_for_a_receipt_from_the_future(
             (item,) = [item async for item in calls.source("createLogStream")]
             shown_ms = believable_ms(item["value"]["timestamp"], item["timestamp"])
             assert shown_ms <= clock.real() * 1000
-            found = await calls.call("social.search", {"query": "x"})
-            assert found["count"] == 1, "the index has the time that is shown"
+            hits = await calls.call("social.search", {"query": "x"})
+            assert hits["count"] == 1, "the index has the time that is shown"
 
     asyncio.run(run())
 
@@ -162,17 +162,17 @@ def test_doctor_finds_messages_dated_later_than_now(
         async with open_peer() as peer, open_calls() as calls:
 
             async def look() -> list[tuple[str, str]]:
-                found = await calls.call("lichen.doctor")
-                return [(f["verdict"], f["words"]) for f in found if f["check"] == "clock"]
+                findings = await calls.call("lichen.doctor")
+                return [(f["verdict"], f["words"]) for f in findings if f["check"] == "clock"]
 
             await peer.publish([post("right")])
             assert [verdict for verdict, _ in await look()] == ["ok"]
             clock.ahead_s = YEAR_S
             await peer.publish([post("ahead")])
             clock.ahead_s = 0
-            ((verdict, words),) = await look()
+            ((verdict, explanation),) = await look()
             assert verdict == "warn"
-            assert "1 of your newest messages is dated later" in words
+            assert "1 of your newest messages is dated later" in explanation
 
     asyncio.run(run())
 
@@ -194,8 +194,8 @@ def test_doctor_compares_the_clock_with_those_of_others(
                 claimed_ms = (time.time() + others_s) * 1000
                 batch = [written(author(seed), claimed_ms)]
                 await asyncio.wrap_future(peer.store.ingest(batch))
-            found = await calls.call("lichen.doctor")
-            (finding,) = [each for each in found if each["check"] == "clock"]
+            findings = await calls.call("lichen.doctor")
+            (finding,) = [entry for entry in findings if entry["check"] == "clock"]
             assert said in finding["words"]
             assert (finding["verdict"] == "ok") == (abs(others_s) == 1)
             assert bool(finding["remedy"]) == (finding["verdict"] == "warn")

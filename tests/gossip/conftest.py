@@ -95,11 +95,11 @@ class Probe:
 
     def wait(self, seconds: float, *, step_s: float = 1.0) -> list[Effect]:
         """Let time pass with a ``Woke`` now and then; return all effects of it."""
-        found: list[Effect] = []
+        emitted: list[Effect] = []
         end = self.now + seconds
         while self.now < end:
-            found += self.dispatch(events.Woke(), after_s=min(step_s, end - self.now))
-        return found
+            emitted += self.dispatch(events.Woke(), after_s=min(step_s, end - self.now))
+        return emitted
 
     def hold(self, number: int, count: int) -> None:
         """Have the log hold messages from the start."""
@@ -148,29 +148,29 @@ class Probe:
 
     def answer_probe(self, connection: ConnectionId) -> list[Effect]:
         """Answer the last whoami with a refusal, as most peers do."""
-        (asked,) = [
-            each.command
-            for each in self.of(effects.Send, self.everything)
-            if each.connection == connection
-            and isinstance(each.command, OpenCall)
-            and each.command.name == ("whoami",)
+        (request,) = [
+            send.command
+            for send in self.of(effects.Send, self.everything)
+            if send.connection == connection
+            and isinstance(send.command, OpenCall)
+            and send.command.name == ("whoami",)
         ][-1:]
-        return self.end(connection, asked.call, "method:whoami is not in list of allowed methods")
+        return self.end(connection, request.call, "method:whoami is not in list of allowed methods")
 
     def end(self, connection: ConnectionId, call: int, error: str | None = None) -> list[Effect]:
         return self.receive(connection, CallEnded(call, error))
 
     def ingest(self, *, chain_first: bool = False) -> list[Effect]:
         """Perform the last ingest effects; return the resulting effects."""
-        found: list[Effect] = []
-        for effect in [each for each in self.out if isinstance(each, effects.Ingest)]:
+        emitted: list[Effect] = []
+        for effect in [effect for effect in self.out if isinstance(effect, effects.Ingest)]:
             verifies_all = effect.verifies_all or not chain_first
-            found += self.dispatch(
+            emitted += self.dispatch(
                 self.log.ingest(
                     effect.connection, effect.batch, effect.source, verifies_all=verifies_all
                 )
             )
-        return found
+        return emitted
 
     def publish(self) -> list[Effect]:
         sequence = self.log.received(self.own) + 1
@@ -183,30 +183,34 @@ class Probe:
         assert isinstance(raw, RawMessage)
         return self.dispatch(self.log.ingest(None, (raw,)))
 
-    def of[T](self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
+    def of[T](self, kind: type[T], emitted: list[Effect] | None = None) -> list[T]:
         """Return the effects of one type."""
-        return [each for each in (self.out if found is None else found) if isinstance(each, kind)]
+        return [
+            effect
+            for effect in (self.out if emitted is None else emitted)
+            if isinstance(effect, kind)
+        ]
 
-    def commands[T](self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
+    def commands[T](self, kind: type[T], emitted: list[Effect] | None = None) -> list[T]:
         """Return the commands of one type that were sent."""
-        sent: list[Command] = [each.command for each in self.of(effects.Send, found)]
-        return [each for each in sent if isinstance(each, kind)]
+        sent: list[Command] = [send.command for send in self.of(effects.Send, emitted)]
+        return [command for command in sent if isinstance(command, kind)]
 
-    def notes(self, found: list[Effect] | None = None, *, call: int = 1) -> dict[int, int]:
+    def notes(self, emitted: list[Effect] | None = None, *, call: int = 1) -> dict[int, int]:
         """Return the notes that were sent, by the number of the feed."""
         noted: dict[int, int] = {}
-        for command in self.commands(SendItems, found):
+        for command in self.commands(SendItems, emitted):
             if command.call == call:
                 for item in command.items:
                     for feed, note in orjson.loads(item).items():
                         noted[self.ids.index(feed)] = note
         return noted
 
-    def runs(self, found: list[Effect] | None = None) -> list[tuple[int, int, int]]:
+    def runs(self, emitted: list[Effect] | None = None) -> list[tuple[int, int, int]]:
         """Return (feed number, first, last) of the messages that were sent."""
         return [
             (self.ids.index(run.feed), run.first, run.last)
-            for run in self.of(effects.SendMessages, found)
+            for run in self.of(effects.SendMessages, emitted)
         ]
 
     def sent(self, queued_bytes: int = 0) -> list[Effect]:
@@ -218,15 +222,15 @@ class Probe:
             )
         )
 
-    def errors(self, found: list[Effect] | None = None) -> list[str | None]:
+    def errors(self, emitted: list[Effect] | None = None) -> list[str | None]:
         """Return how calls were ended."""
-        return [command.error for command in self.commands(EndCall, found)]
+        return [command.error for command in self.commands(EndCall, emitted)]
 
-    def opened(self, found: list[Effect] | None = None) -> list[OpenCall]:
-        return self.commands(OpenCall, found)
+    def opened(self, emitted: list[Effect] | None = None) -> list[OpenCall]:
+        return self.commands(OpenCall, emitted)
 
-    def closed(self, found: list[Effect] | None = None) -> list[str]:
-        return [close.reason for close in self.of(effects.Close, found)]
+    def closed(self, emitted: list[Effect] | None = None) -> list[str]:
+        return [close.reason for close in self.of(effects.Close, emitted)]
 
 
 class BlobProbe:
@@ -238,7 +242,7 @@ class BlobProbe:
 
     def connect(self, number: int, *, listens: bool = True) -> ConnectionId:
         connection: ConnectionId = self.probe.connect(number, is_client=False)
-        (opened,) = [each for each in self.probe.opened() if each.name[0] == "blobs"]
+        (opened,) = [call for call in self.probe.opened() if call.name[0] == "blobs"]
         assert (opened.name, opened.kind) == (("blobs", "createWants"), CallKind.SOURCE)
         self.wants_calls[connection] = opened.call
         if listens:
@@ -248,35 +252,35 @@ class BlobProbe:
         return connection
 
     def say(self, connection: ConnectionId, wants: Any) -> list[Any]:
-        found: list[Any] = self.probe.say(connection, wants, call=self.wants_calls[connection])
-        return found
+        emitted: list[Any] = self.probe.say(connection, wants, call=self.wants_calls[connection])
+        return emitted
 
-    def notices(self, found: list[Any] | None = None) -> list[tuple[int, dict[str, int]]]:
+    def notices(self, emitted: list[Any] | None = None) -> list[tuple[int, dict[str, int]]]:
         """Return (connection, wants and haves sent to it) in order."""
         return [
-            (each.connection, orjson.loads(item))
-            for each in self.probe.of(effects.Send, found)
-            if isinstance(each.command, SendItems) and each.command.call == WANTS_CALL
-            for item in each.command.items
+            (send.connection, orjson.loads(item))
+            for send in self.probe.of(effects.Send, emitted)
+            if isinstance(send.command, SendItems) and send.command.call == WANTS_CALL
+            for item in send.command.items
         ]
 
-    def gets(self, found: list[Any] | None = None) -> list[tuple[int, int, str]]:
+    def gets(self, emitted: list[Any] | None = None) -> list[tuple[int, int, str]]:
         """Return (connection, call, blob) of the blobs asked for."""
         return [
-            (each.connection, each.command.call, orjson.loads(each.command.args)[0]["key"])
-            for each in self.probe.of(effects.Send, found)
-            if isinstance(each.command, OpenCall) and each.command.name == ("blobs", "get")
+            (send.connection, send.command.call, orjson.loads(send.command.args)[0]["key"])
+            for send in self.probe.of(effects.Send, emitted)
+            if isinstance(send.command, OpenCall) and send.command.name == ("blobs", "get")
         ]
 
     def give(self, connection: int, call: int, *items: bytes) -> list[Any]:
-        found: list[Any] = self.probe.receive(
+        emitted: list[Any] = self.probe.receive(
             ConnectionId(connection), ItemsReceived(call, BodyType.BINARY, list(items))
         )
-        return found
+        return emitted
 
     def disk(self, *, is_full: bool = False) -> list[Any]:
         """Perform the last blob writes; return the resulting effects."""
-        found: list[Any] = []
+        emitted: list[Any] = []
         blobs = self.probe.blobs
         for effect in list(self.probe.out):
             if isinstance(effect, effects.WriteBlob):
@@ -284,12 +288,12 @@ class BlobProbe:
             elif isinstance(effect, effects.DropBlob):
                 blobs.drop(effect.connection, effect.call)
             elif isinstance(effect, effects.FinishBlob):
-                found += self.probe.dispatch(blobs.finish(effect, is_disk_full=is_full))
-        return found
+                emitted += self.probe.dispatch(blobs.finish(effect, is_disk_full=is_full))
+        return emitted
 
     def want(self, blob: BlobId) -> list[Any]:
-        found: list[Any] = self.probe.dispatch(events.BlobWanted(blob))
-        return found
+        emitted: list[Any] = self.probe.dispatch(events.BlobWanted(blob))
+        return emitted
 
     def transfer(self, connection: int, call: int, data: bytes) -> list[Any]:
         """Let the peer send the whole blob and end the call."""

@@ -21,8 +21,8 @@ IDS = [lab_feed_id(number) for number in range(5)]
 ONION = "a" * 56 + ".onion"
 
 
-def at(place: str, owner: int = FRIEND) -> str:
-    return f"{place}~shs:{IDS[owner][1:45]}"
+def at(endpoint: str, owner: int = FRIEND) -> str:
+    return f"{endpoint}~shs:{IDS[owner][1:45]}"
 
 
 HOME = at("net:11.0.0.1:8008")
@@ -32,32 +32,32 @@ OURS = (at("net:11.0.0.9:8008", OWN),)
 
 @pytest.fixture
 def probe(make_probe: Any) -> Any:
-    follows = tuple(Contact(IDS[each], IDS[OWN], 1, 1) for each in (FRIEND, FOLLOWER))
+    follows = tuple(Contact(IDS[number], IDS[OWN], 1, 1) for number in (FRIEND, FOLLOWER))
     return make_probe(follows=2, contacts=follows)
 
 
 def tell(probe: Any, connection: int, *addresses: object) -> None:
     probe.call(connection, *ADDRESSES, args=json.dumps([addresses]).encode(), kind=CallKind.ASYNC)
-    assert [each.body for each in probe.commands(Answer)] == [b"true"]
+    assert [answer.body for answer in probe.commands(Answer)] == [b"true"]
 
 
 def told(probe: Any) -> list[tuple[int, list[str]]]:
     return [
-        (each.connection, json.loads(each.command.args)[0])
-        for each in probe.of(effects.Send, probe.everything)
-        if isinstance(each.command, OpenCall) and each.command.name == ADDRESSES
+        (send.connection, json.loads(send.command.args)[0])
+        for send in probe.of(effects.Send, probe.everything)
+        if isinstance(send.command, OpenCall) and send.command.name == ADDRESSES
     ]
 
 
 def book(probe: Any) -> set[str]:
     """Return the addresses that are dialled, which must also be the saved ones."""
     saved = set()
-    for each in probe.everything:
-        if isinstance(each, effects.SaveAddress):
-            saved.add(each.address)
-        elif isinstance(each, effects.ForgetAddress):
-            saved.remove(each.address)
-    assert saved == {each.address for each in probe.node.snapshot().addresses}
+    for effect in probe.everything:
+        if isinstance(effect, effects.SaveAddress):
+            saved.add(effect.address)
+        elif isinstance(effect, effects.ForgetAddress):
+            saved.remove(effect.address)
+    assert saved == {entry.address for entry in probe.node.snapshot().addresses}
     return saved
 
 
@@ -73,7 +73,7 @@ def test_only_mutual_follows_are_told_and_only_once_there_is_something(probe: An
         probe.dispatch(events.OwnAddressesChanged(OURS))
     relate(probe, FOLLOWED, OWN, 1)
     relate(probe, OWN, FOLLOWER, 1)
-    assert told(probe) == [(each, [*OURS]) for each in (friend, followed, follower)]
+    assert told(probe) == [(connection, [*OURS]) for connection in (friend, followed, follower)]
     relate(probe, FOLLOWED, STRANGER, 1)
     relate(probe, OWN, FOLLOWED, -2)
     probe.dispatch(events.OwnAddressesChanged(()))
@@ -93,7 +93,7 @@ def test_a_peer_that_lacks_the_call_is_shown_without_an_error(probe: Any) -> Non
     connection = probe.connect(FRIEND)
     probe.dispatch(events.OwnAddressesChanged(OURS))
     probe.end(connection, probe.opened()[0].call, "no async:lichen,addresses")
-    assert [each.last_error for each in probe.node.snapshot().peers] == [None]
+    assert [peer.last_error for peer in probe.node.snapshot().peers] == [None]
 
 
 def test_a_list_replaces_the_last_one_and_is_dialled(probe: Any) -> None:
@@ -108,7 +108,7 @@ def test_a_list_replaces_the_last_one_and_is_dialled(probe: Any) -> None:
     tell(probe, connection, MOVED)
     assert book(probe) == {MOVED, typed}
     probe.dispatch(events.Disconnected(connection, "closed-by-peer"))
-    assert MOVED in {each.address for each in probe.of(effects.Dial, probe.out + probe.wait(20))}
+    assert MOVED in {dial.address for dial in probe.of(effects.Dial, probe.out + probe.wait(20))}
     tell(probe, probe.connect(FRIEND))
     assert book(probe) == {typed}
 
@@ -161,9 +161,9 @@ def test_a_follow_that_ended_between_runs_is_not_dialled() -> None:
     node = Node(IDS[OWN], MemoryLog(IDS[OWN]), random.Random(1), parse_message)
     saved = (events.Address(HOME, IDS[FRIEND], source=events.FROM_FRIEND),)
     contacts = (Contact(IDS[FRIEND], IDS[OWN], 1, 1),)
-    found = node.handle(events.Started(contacts, saved, hops_max=1, is_guarded=False), 1.0)
-    assert effects.ForgetAddress(HOME) in found
-    assert not any(isinstance(each, effects.Dial) for each in found)
+    emitted = node.handle(events.Started(contacts, saved, hops_max=1, is_guarded=False), 1.0)
+    assert effects.ForgetAddress(HOME) in emitted
+    assert not any(isinstance(effect, effects.Dial) for effect in emitted)
 
 
 def test_lists_are_short_and_rare_and_the_last_one_counts(probe: Any) -> None:

@@ -109,8 +109,8 @@ def test_the_clock_lists_only_exchanged_feeds(make_probe: Any) -> None:
     assert probe.errors() == ["Unknown format: x"]
 
 
-def pings(probe: Any, found: list[Any], call: int) -> int:
-    return len([each for each in probe.commands(SendItems, found) if each.call == call])
+def pings(probe: Any, emitted: list[Any], call: int) -> int:
+    return len([command for command in probe.commands(SendItems, emitted) if command.call == call])
 
 
 def test_we_ping_first_and_answer_their_ping_after_the_interval(make_probe: Any) -> None:

@@ -22,16 +22,16 @@ def receive(probe: Any, connection: Any, number: int, first: int, last: int, **o
 
 def audit(probe: Any, *, messages_max: int = 1000) -> list[Any]:
     """Perform one audit step; return the resulting effects."""
-    found: list[Any] = []
+    emitted: list[Any] = []
     for news in probe.log.audit(messages_max):
-        found += probe.dispatch(news)
-    return found
+        emitted += probe.dispatch(news)
+    return emitted
 
 
-def asked(probe: Any, found: list[Any] | None = None) -> dict[Any, dict[int, int]]:
+def asked(probe: Any, emitted: list[Any] | None = None) -> dict[Any, dict[int, int]]:
     """Return the notes that were sent, by the connection that they were sent on."""
     noted: dict[Any, dict[int, int]] = {}
-    for send in probe.of(effects.Send, found):
+    for send in probe.of(effects.Send, emitted):
         noted.setdefault(send.connection, {}).update(probe.notes([send]))
     return noted
 
@@ -51,7 +51,7 @@ def test_a_friends_messages_may_wait_for_their_audit_and_a_strangers_not(make_pr
 def test_all_of_a_peer_that_was_distrusted_before_is_checked_at_once(make_probe: Any) -> None:
     probe = make_probe(follows=1, distrusted=(1,))
     probe.give(probe.connect_ebt(1, {1: 4}), probe.message(1, 1))
-    assert [each.verifies_all for each in probe.of(effects.Ingest)] == [True]
+    assert [ingest.verifies_all for ingest in probe.of(effects.Ingest)] == [True]
     assert probe.node.snapshot().distrusted == (probe.ids[1],)
 
 
@@ -62,7 +62,7 @@ def test_a_distrusted_peer_can_be_trusted_again(make_probe: Any) -> None:
     probe.dispatch(events.AuditFailed(probe.ids[1], 9, probe.ids[2]))
     assert probe.node.snapshot().distrusted == (probe.ids[2],)
     probe.give(probe.connect_ebt(1, {1: 4}), probe.message(1, 1))
-    assert [each.verifies_all for each in probe.of(effects.Ingest)] == [False]
+    assert [ingest.verifies_all for ingest in probe.of(effects.Ingest)] == [False]
 
 
 def test_messages_are_announced_only_after_their_audit(make_probe: Any) -> None:
@@ -73,15 +73,15 @@ def test_messages_are_announced_only_after_their_audit(make_probe: Any) -> None:
     receive(probe, source, 1, 1, 5)
     assert (probe.log.received(probe.ids[1]), probe.log.audited(probe.ids[1])) == (5, 0)
     assert probe.of(effects.Send) == probe.runs() == []
-    found = audit(probe, messages_max=3)
-    assert asked(probe, found) == {silent: {1: 7}}
+    emitted = audit(probe, messages_max=3)
+    assert asked(probe, emitted) == {silent: {1: 7}}
     assert [(run.connection, run.first, run.last) for run in probe.of(effects.SendMessages)] == [
         (wanting, 1, 3)
     ]
     probe.sent()
-    found = audit(probe)
-    assert asked(probe, found) == {silent: {1: 11}}
-    assert probe.runs(found) == [(1, 4, 5)]
+    emitted = audit(probe)
+    assert asked(probe, emitted) == {silent: {1: 11}}
+    assert probe.runs(emitted) == [(1, 4, 5)]
 
 
 def test_messages_verified_on_receipt_are_announced_at_once(make_probe: Any) -> None:
@@ -111,9 +111,9 @@ def test_a_peer_with_less_is_not_asked_before_the_audit_and_then_it_is(make_prob
     probe.dispatch(events.Disconnected(source, "gone"))
     other = probe.connect_ebt(2, {1: 4})
     assert asked(probe) == {other: {0: 0, 1: 1}}
-    found = audit(probe, messages_max=3)
-    assert asked(probe, found) == {}
-    assert probe.runs(found) == [(1, 3, 3)]
+    emitted = audit(probe, messages_max=3)
+    assert asked(probe, emitted) == {}
+    assert probe.runs(emitted) == [(1, 3, 3)]
     probe.sent()
     assert asked(probe, audit(probe)) == {other: {1: 10}}
 
@@ -159,11 +159,11 @@ def test_a_failed_audit_is_blamed_on_the_sender_and_another_is_asked(make_probe:
     behaviour = probe.connect_ebt(2, {1: 10})
     receive(probe, behaviour, 1, 1, 5, wrong=3)
     honest = probe.connect_ebt(3, {1: 10})
-    found = audit(probe)
+    emitted = audit(probe)
     assert probe.log.received(probe.ids[1]) == probe.log.audited(probe.ids[1]) == 2
     assert probe.node.snapshot().distrusted == (probe.ids[2],)
-    assert [each.topic for each in probe.of(effects.Notify, found)] == ["taken-back"]
-    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
+    assert [notice.topic for notice in probe.of(effects.Notify, emitted)] == ["taken-back"]
+    assert asked(probe, emitted) == {behaviour: {1: -1}, honest: {1: 4}}
     probe.give(behaviour, probe.message(1, 3))
     assert probe.of(effects.Ingest) == []
     receive(probe, honest, 1, 3, 5)
@@ -178,13 +178,13 @@ def test_what_a_forked_feed_has_lost_is_asked_for_again(make_probe: Any) -> None
     probe.give(behaviour, *(probe.message(1, n, valid=n != 3) for n in range(1, 6)))
     under_way = probe.of(effects.Ingest)
     probe.give(honest, probe.message(1, 5, branch=1))
-    for each in (*under_way, *probe.of(effects.Ingest)):
+    for ingest in (*under_way, *probe.of(effects.Ingest)):
         probe.dispatch(
-            probe.log.ingest(each.connection, each.batch, each.source, verifies_all=False)
+            probe.log.ingest(ingest.connection, ingest.batch, ingest.source, verifies_all=False)
         )
     assert probe.node.snapshot().feeds_forked == 1
-    found = audit(probe)
-    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
+    emitted = audit(probe)
+    assert asked(probe, emitted) == {behaviour: {1: -1}, honest: {1: 4}}
     assert probe.node.snapshot().feeds_forked == 0
 
 
@@ -194,8 +194,8 @@ def test_an_innocent_source_stays_and_is_asked_for_the_lost_messages(make_probe:
     receive(probe, behaviour, 1, 1, 5, wrong=3)
     honest = probe.connect_ebt(3, {1: 16})
     receive(probe, honest, 1, 6, 8)
-    found = audit(probe)
-    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
+    emitted = audit(probe)
+    assert asked(probe, emitted) == {behaviour: {1: -1}, honest: {1: 4}}
     assert probe.node.snapshot().peers[1].faults == 0
 
 
@@ -206,8 +206,8 @@ def test_a_source_that_has_no_more_than_is_left_is_asked_no_more(make_probe: Any
     probe.dispatch(events.Disconnected(behaviour, "gone"))
     other = probe.connect_ebt(3, {1: 10})
     probe.say(other, {probe.ids[1]: 4})
-    found = audit(probe)
-    assert asked(probe, found) == {other: {1: 5}}
+    emitted = audit(probe)
+    assert asked(probe, emitted) == {other: {1: 5}}
 
 
 def test_a_feed_left_out_of_the_notes_is_refused_all_the_same(make_probe: Any) -> None:
@@ -218,8 +218,8 @@ def test_a_feed_left_out_of_the_notes_is_refused_all_the_same(make_probe: Any) -
     again = probe.connect(2, is_client=False, saved={probe.ids[1]: 5})
     probe.call(again, "ebt", "replicate", args=EBT_ARGS)
     assert 1 not in probe.notes(call=-1)
-    found = audit(probe)
-    assert probe.notes(found, call=-1) == {1: -1}
+    emitted = audit(probe)
+    assert probe.notes(emitted, call=-1) == {1: -1}
     probe.say(again, {probe.ids[1]: 12}, call=-1)
     assert probe.notes(call=-1) == {}
 
@@ -234,7 +234,7 @@ def test_a_faulty_peer_is_remembered_after_it_disconnects(make_probe: Any) -> No
     again = probe.connect_ebt(2, {1: 10})
     assert probe.notes()[1] == 4, "it may give the feed again, checked at once"
     probe.give(again, probe.message(1, 3))
-    assert [each.verifies_all for each in probe.of(effects.Ingest)] == [True]
+    assert [ingest.verifies_all for ingest in probe.of(effects.Ingest)] == [True]
 
 
 def test_a_failed_audit_without_a_known_sender_blames_nobody(make_probe: Any) -> None:
@@ -302,11 +302,11 @@ def test_streams_from_old_peers_begin_again_where_the_feed_was_cut(make_probe: A
     for number in (2, 3):
         connection = probe.connect(number, is_client=False)
         probe.call(connection, "createHistoryStream", args=b'[{"id":"x"}]', kind=CallKind.SOURCE)
-        opened = [each for each in probe.opened() if each.name == ("createHistoryStream",)]
+        opened = [call for call in probe.opened() if call.name == ("createHistoryStream",)]
         calls[number] = next(e.call for e in opened if probe.ids[1].encode() in e.args)
         if number == 2:
             behaviour = connection
     receive(probe, behaviour, 1, 1, 5, wrong=3, call=calls[2])
-    found = audit(probe)
-    assert [orjson.loads(each.args)[0]["seq"] for each in probe.commands(OpenCall, found)] == [3]
-    assert len(probe.errors(found)) == 2, "both streams had gone too far"
+    emitted = audit(probe)
+    assert [orjson.loads(call.args)[0]["seq"] for call in probe.commands(OpenCall, emitted)] == [3]
+    assert len(probe.errors(emitted)) == 2, "both streams had gone too far"

@@ -32,57 +32,57 @@ MANY = [blob_of(b"%d" % number) for number in range(7000)]
 
 
 def test_each_peer_is_asked_for_one_blob_at_first(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     sizes = {blob_of(b"%d" % number): 1 for number in range(4)}
     for blob in sizes:
         peer.want(BlobId(blob))
-    found = peer.say(one, sizes) + peer.say(two, sizes)
-    gets = peer.gets(found)
-    assert {connection for connection, _, _ in gets} == {one, two}
+    emitted = peer.say(first, sizes) + peer.say(second, sizes)
+    gets = peer.gets(emitted)
+    assert {connection for connection, _, _ in gets} == {first, second}
     assert len({blob for _, _, blob in gets}) == len(gets) == 2
     connection, call, blob = gets[0]
     data = next(b"%d" % number for number in range(4) if blob_of(b"%d" % number) == blob)
-    found = peer.transfer(connection, call, data)
-    assert [each[0] for each in peer.gets(found)] == [one, one], "of the peer that delivered"
+    emitted = peer.transfer(connection, call, data)
+    assert [get[0] for get in peer.gets(emitted)] == [first, first], "of the peer that delivered"
 
 
 def test_few_blobs_are_fetched_at_once(peer: Any) -> None:
-    found = []
+    emitted = []
     peer.probe.dispatch(events.DisclosureChanged(tells_all=True))
     for number in range(12):
         peer.want(MANY[number])
-        found += peer.say(peer.connect(number + 1), {MANY[number]: 5})
-    assert len(peer.gets(found)) == DOWNLOADS_MAX
+        emitted += peer.say(peer.connect(number + 1), {MANY[number]: 5})
+    assert len(peer.gets(emitted)) == DOWNLOADS_MAX
 
 
 def test_a_peer_cannot_have_us_fetch_without_end(
     peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.gossip.exchange.blobs.FORWARDED_BYTES_MAX", 10)
-    one = peer.connect(1)
-    two = peer.connect(2)
+    asker = peer.connect(1)
+    other = peer.connect(2)
     for number in range(20):
         data = b"%d blobs" % number
-        peer.say(one, {blob_of(data): -1})
-        peer.say(two, {blob_of(data): len(data)})
+        peer.say(asker, {blob_of(data): -1})
+        peer.say(other, {blob_of(data): len(data)})
         for connection, call, _ in peer.gets():
             peer.transfer(connection, call, data)
     assert len(peer.probe.blobs.held) == 2
-    peer.say(two, {MANY[0]: -1})
-    assert (one, {MANY[0]: -2}) in peer.notices(), "the others are helped as before"
+    peer.say(other, {MANY[0]: -1})
+    assert (asker, {MANY[0]: -2}) in peer.notices(), "the others are helped as before"
 
 
 def test_of_two_sources_the_lying_one_is_left(peer: Any) -> None:
     liar = peer.connect(1)
     honest = peer.connect(2)
     peer.want(BLOB)
-    found = peer.say(liar, {BLOB: len(DATA)}) + peer.say(honest, {BLOB: len(DATA)})
-    ((connection, call, _),) = peer.gets(found)
+    emitted = peer.say(liar, {BLOB: len(DATA)}) + peer.say(honest, {BLOB: len(DATA)})
+    ((connection, call, _),) = peer.gets(emitted)
     assert connection == liar
     wrong = b"x" * len(DATA)
-    found = peer.transfer(connection, call, wrong)
-    ((connection, call, _),) = peer.gets(found)
+    emitted = peer.transfer(connection, call, wrong)
+    ((connection, call, _),) = peer.gets(emitted)
     assert connection == honest
     assert peer.probe.blobs.held == {}
     peer.transfer(connection, call, DATA)
@@ -103,40 +103,40 @@ def test_of_two_sources_the_lying_one_is_left(peer: Any) -> None:
 def test_too_much_or_too_little_never_reaches_the_hash(
     peer: Any, items: list[bytes], expected_error: str | None
 ) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     peer.want(BLOB)
-    found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
-    ((connection, call, _),) = peer.gets(found)
-    found = []
+    emitted = peer.say(first, {BLOB: len(DATA)}) + peer.say(second, {BLOB: len(DATA)})
+    ((connection, call, _),) = peer.gets(emitted)
+    emitted = []
     for item in items:
-        found += peer.give(connection, call, item)
+        emitted += peer.give(connection, call, item)
         peer.disk()
-    found += peer.probe.end(ConnectionId(connection), call)
+    emitted += peer.probe.end(ConnectionId(connection), call)
     peer.disk()
-    assert not peer.probe.of(effects.FinishBlob, found)
-    assert peer.probe.errors(found) == ([expected_error] if expected_error else [])
-    assert [each[0] for each in peer.gets(found)] == [two]
+    assert not peer.probe.of(effects.FinishBlob, emitted)
+    assert peer.probe.errors(emitted) == ([expected_error] if expected_error else [])
+    assert [get[0] for get in peer.gets(emitted)] == [second]
     assert peer.probe.blobs._coming == {}
     assert peer.probe.node.snapshot().blob_faults == 1
 
 
 @pytest.mark.parametrize("size", [BLOB_BYTES_MAX, 2**40])
 def test_a_blob_as_big_as_the_limit_is_not_asked_for(peer: Any, size: int) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: size})
+    peer.say(connection, {BLOB: size})
     assert peer.gets() == []
-    peer.say(one, {BLOB: BLOB_BYTES_MAX - 1})
+    peer.say(connection, {BLOB: BLOB_BYTES_MAX - 1})
     assert len(peer.gets()) == 1
 
 
 def test_text_instead_of_bytes_is_no_blob(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: 10})
+    peer.say(connection, {BLOB: 10})
     ((_, call, _),) = peer.gets()
-    peer.probe.receive(one, ItemsReceived(call, BodyType.JSON, [b"{}"]))
+    peer.probe.receive(connection, ItemsReceived(call, BodyType.JSON, [b"{}"]))
     assert peer.probe.errors() == ["not the blob"]
     assert not peer.probe.of(effects.WriteBlob)
 
@@ -150,128 +150,128 @@ def test_after_three_lies_nothing_is_asked_of_a_peer(peer: Any, claims_first: bo
     if claims_first:
         peer.say(liar, dict.fromkeys(blobs, 1))
     for blob in blobs:
-        found = list(peer.probe.out) if claims_first else peer.say(liar, {blob: 1})
-        for connection, call, _ in peer.gets(found):
+        emitted = list(peer.probe.out) if claims_first else peer.say(liar, {blob: 1})
+        for connection, call, _ in peer.gets(emitted):
             peer.transfer(connection, call, b"?")
     assert len(peer.gets(peer.probe.everything)) == 3
     assert peer.probe.node.snapshot().blob_faults == 3
 
 
 def test_a_stalled_download_is_tried_elsewhere(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     peer.want(BLOB)
-    found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
-    ((connection, call, _),) = peer.gets(found)
+    emitted = peer.say(first, {BLOB: len(DATA)}) + peer.say(second, {BLOB: len(DATA)})
+    ((connection, call, _),) = peer.gets(emitted)
     peer.give(connection, call, DATA[:1000])
     peer.disk()
     assert peer.gets(peer.probe.wait(DOWNLOAD_STALL_S - 1)) == []
-    found = peer.probe.wait(2)
-    assert [each[0] for each in peer.gets(found)] == [two]
-    assert peer.probe.errors(found) == ["stalled"]
-    assert len(peer.probe.of(effects.DropBlob, found)) == 1
+    emitted = peer.probe.wait(2)
+    assert [get[0] for get in peer.gets(emitted)] == [second]
+    assert peer.probe.errors(emitted) == ["stalled"]
+    assert len(peer.probe.of(effects.DropBlob, emitted)) == 1
     peer.give(connection, call, DATA[1000:])
     assert not peer.probe.of(effects.WriteBlob), "what comes late is dropped"
 
 
 def test_silence_while_we_do_not_read_is_no_stall(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
-    peer.probe.node._state.sessions[one].is_paused = True
+    peer.say(connection, {BLOB: len(DATA)})
+    peer.probe.node._state.sessions[connection].is_paused = True
     assert peer.probe.errors(peer.probe.wait(DOWNLOAD_STALL_S * 3)) == []
-    peer.probe.node._state.sessions[one].is_paused = False
+    peer.probe.node._state.sessions[connection].is_paused = False
     assert peer.probe.errors(peer.probe.wait(DOWNLOAD_STALL_S * 2)) == ["stalled"]
 
 
 def test_a_download_that_trickles_is_abandoned(peer: Any) -> None:
-    one = peer.connect(1)
+    slow = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
+    peer.say(slow, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets()
-    found: list[Any] = []
+    emitted: list[Any] = []
     for _ in range(70):
         peer.give(connection, call, b"x")
-        found += peer.probe.wait(10, step_s=5)
-        if peer.probe.errors(found):
+        emitted += peer.probe.wait(10, step_s=5)
+        if peer.probe.errors(emitted):
             break
-    assert "stalled" in peer.probe.errors(found)
+    assert "stalled" in peer.probe.errors(emitted)
     assert 590 <= peer.probe.now - 1000 <= 620
 
 
 def test_disconnect_in_mid_download_moves_on(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     peer.want(BLOB)
-    found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
-    ((connection, call, _),) = peer.gets(found)
+    emitted = peer.say(first, {BLOB: len(DATA)}) + peer.say(second, {BLOB: len(DATA)})
+    ((connection, call, _),) = peer.gets(emitted)
     peer.give(connection, call, DATA[:1000])
     peer.disk()
-    found = peer.probe.dispatch(events.Disconnected(ConnectionId(connection), "gone"))
-    assert peer.probe.of(effects.DropBlob, found) == [
+    emitted = peer.probe.dispatch(events.Disconnected(ConnectionId(connection), "gone"))
+    assert peer.probe.of(effects.DropBlob, emitted) == [
         effects.DropBlob(ConnectionId(connection), call)
     ]
-    ((connection, call, _),) = peer.gets(found)
-    assert connection == two
+    ((connection, call, _),) = peer.gets(emitted)
+    assert connection == second
     peer.transfer(connection, call, DATA)
     assert BLOB in peer.probe.blobs.held
 
 
 def test_disconnect_while_the_disk_works_loses_nothing(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
+    peer.say(connection, {BLOB: len(DATA)})
     ((_, call, _),) = peer.gets()
-    peer.give(one, call, DATA)
+    peer.give(connection, call, DATA)
     peer.disk()
-    (finish,) = peer.probe.of(effects.FinishBlob, peer.probe.end(one, call))
+    (finish,) = peer.probe.of(effects.FinishBlob, peer.probe.end(connection, call))
     assert not peer.probe.of(
-        effects.DropBlob, peer.probe.dispatch(events.Disconnected(one, "gone"))
+        effects.DropBlob, peer.probe.dispatch(events.Disconnected(connection, "gone"))
     )
-    found = peer.probe.dispatch(peer.probe.blobs.finish(finish, is_disk_full=False))
-    assert [each.topic for each in peer.probe.of(effects.Notify, found)] == ["blob"]
+    emitted = peer.probe.dispatch(peer.probe.blobs.finish(finish, is_disk_full=False))
+    assert [notice.topic for notice in peer.probe.of(effects.Notify, emitted)] == ["blob"]
 
 
 def test_an_error_of_the_peer_is_tried_again_later(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
+    peer.say(connection, {BLOB: len(DATA)})
     ((_, call, _),) = peer.gets()
-    peer.probe.end(one, call, "could not get blob")
+    peer.probe.end(connection, call, "could not get blob")
     assert peer.gets() == []
     assert peer.probe.node.snapshot().blob_faults == 0
-    told = peer.notices(peer.probe.wait(70))
-    assert told == [(one, {BLOB: -1})]
-    peer.say(one, {BLOB: len(DATA)})
+    notices = peer.notices(peer.probe.wait(70))
+    assert notices == [(connection, {BLOB: -1})]
+    peer.say(connection, {BLOB: len(DATA)})
     assert len(peer.gets()) == 1
 
 
 def test_a_full_disk_holds_everything_and_is_tried_later(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     peer.want(BLOB)
-    found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
-    ((connection, call, _),) = peer.gets(found)
+    emitted = peer.say(first, {BLOB: len(DATA)}) + peer.say(second, {BLOB: len(DATA)})
+    ((connection, call, _),) = peer.gets(emitted)
     peer.give(connection, call, DATA)
     peer.disk()
     peer.probe.end(ConnectionId(connection), call)
-    found = peer.disk(is_full=True)
-    assert peer.gets(found) == [], "another peer's bytes do not fit either"
+    emitted = peer.disk(is_full=True)
+    assert peer.gets(emitted) == [], "another peer's bytes do not fit either"
     assert peer.probe.node.snapshot().blob_faults == 0
-    found = peer.probe.wait(70)
-    assert len(peer.gets(found)) == 1
+    emitted = peer.probe.wait(70)
+    assert len(peer.gets(emitted)) == 1
 
 
 def test_adding_by_hand_what_is_being_fetched_ends_the_download(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
+    peer.say(connection, {BLOB: len(DATA)})
     ((_, call, _),) = peer.gets()
-    peer.give(one, call, DATA[:10])
+    peer.give(connection, call, DATA[:10])
     peer.probe.blobs.add(DATA)
     peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
     assert peer.probe.commands(EndCall) == [EndCall(call)]
     assert len(peer.probe.of(effects.DropBlob)) == 1
     peer.want(MANY[0])
-    peer.say(one, {MANY[0]: 1})
+    peer.say(connection, {MANY[0]: 1})
     assert len(peer.gets()) == 1, "the peer is free for the next one"

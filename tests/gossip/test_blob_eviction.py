@@ -27,7 +27,7 @@ def test_the_farthest_go_first_and_of_these_the_oldest() -> None:
         held(6, 1, 9e5),
         held(7, None, BLOB_FRESH_S / 2),
     ]
-    order = [each.blob for each in (blobs[0], *blobs[1:6], blobs[6])]
+    order = [held_blob.blob for held_blob in (blobs[0], *blobs[1:6], blobs[6])]
     shuffled = random.Random(1).sample(blobs, len(blobs))
     assert choose_evicted(shuffled, 1000, NOW_S) == order
     assert choose_evicted(shuffled, 25, NOW_S) == order[:3]
@@ -49,7 +49,7 @@ def test_an_unlinked_blob_goes_last_only_while_its_message_may_be_on_its_way() -
 )
 def test_no_more_go_than_needed(blobs: list[tuple[int | None, int]], excess: int) -> None:
     these = [held(number, hops, size=size) for number, (hops, size) in enumerate(blobs)]
-    sizes = {each.blob: each.size for each in these}
+    sizes = {held_blob.blob: held_blob.size for held_blob in these}
     chosen = choose_evicted(these, excess, NOW_S)
     freed = sum(sizes[blob] for blob in chosen)
     assert freed >= min(excess, sum(sizes.values()))

@@ -54,27 +54,27 @@ def test_many_wants_are_bounded(peer: Any) -> None:
     [b"[]", b"7", b"null", b'"x"', b"{", b"", b"\xff", b'{"&x":-1' + b" " * 2_000_000 + b"}"],
 )
 def test_too_many_items_that_are_not_objects_close_the_connection(peer: Any, item: bytes) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     for number in range(101):
         assert peer.probe.closed(peer.probe.everything) == [], number
-        peer.say(one, item)
+        peer.say(connection, item)
     assert peer.probe.closed() == ["malformed-items"]
 
 
 def test_other_keys_and_values_are_ignored(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     nonsense = {
         "nonsense": -1, BLOB + "?unbox=x": -1, BLOB[1:]: -1, MANY[0]: "x", MANY[1]: None,
         MANY[2]: 0, MANY[3]: True, MANY[4]: 1.5, MANY[5]: [-1], MANY[6]: -1e300, BLOB: -1.0,
     }  # fmt: skip
-    peer.say(one, nonsense)
-    assert peer.notices() == [(one, {BLOB: -2})]
+    peer.say(connection, nonsense)
+    assert peer.notices() == [(connection, {BLOB: -2})]
 
 
 def test_repeated_create_wants_calls_close_the_connection(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     for number in range(100, 130):
-        peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=-number)
+        peer.probe.call(connection, "blobs", "createWants", kind=CallKind.SOURCE, number=-number)
         if peer.probe.closed():
             break
     assert peer.probe.closed() == ["wants-flood"]
@@ -102,15 +102,15 @@ def test_the_state_stays_consistent_whatever_peers_do(
     probe = peer.probe
     connections = [peer.connect(number) for number in (1, 2, 3, STRANGER)]
     if is_busy:  # so that short stories have several requests to a peer, and rivals
-        for each in probe.node._state.blobs.peers.values():
-            each.supplier.allowed_count = 3
-            each.supplier._recent_bytes = 1e6
+        for blob_peer in probe.node._state.blobs.peers.values():
+            blob_peer.supplier.allowed_count = 3
+            blob_peer.supplier._recent_bytes = 1e6
         for blob in MANY[:3]:
             peer.want(blob)
             for connection in connections:
                 peer.say(connection, {blob: 1})
         probe.wait(3)
-        assert all(each.rival for each in probe.node._state.blobs.downloads.values())
+        assert all(download.rival for download in probe.node._state.blobs.downloads.values())
     waiting: list[Any] = []
     for name, index, value in story:
         connection = connections[index]
@@ -151,8 +151,10 @@ def check_consistency(blobs: Any, waiting: list[Any]) -> None:
         is_ready = bool(want.claims) and blob not in blobs.downloads
         assert (blob in blobs._ready) == is_ready
     assert blobs._ready.keys() <= blobs.wants.keys()
-    busy = {each for peer in blobs.peers.values() for each in peer.supplier.downloads.values()}
-    downloads = {each for first in blobs.downloads.values() for each in first.with_rival()}
-    finishing = {each for each in downloads if each.is_finishing}
+    busy = {
+        download for peer in blobs.peers.values() for download in peer.supplier.downloads.values()
+    }
+    downloads = {download for first in blobs.downloads.values() for download in first.with_rival()}
+    finishing = {download for download in downloads if download.is_finishing}
     assert busy <= downloads <= busy | finishing
-    assert {each.blob for each in finishing} <= {effect.blob for effect in waiting}
+    assert {download.blob for download in finishing} <= {effect.blob for effect in waiting}

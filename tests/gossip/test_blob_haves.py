@@ -27,14 +27,16 @@ BLOB = blob_id(1)
 OLDER_BLOB = blob_id(2)
 
 
-def requested(peer: Any, found: list[Any]) -> list[tuple[int, str]]:
+def requested(peer: Any, emitted: list[Any]) -> list[tuple[int, str]]:
     """Return the connection and the blob of each blobs.get."""
-    return [(connection, blob) for connection, _call, blob in peer.gets(found)]
+    return [(connection, blob) for connection, _call, blob in peer.gets(emitted)]
 
 
-def renewals(peer: Any, found: list[Any]) -> list[int]:
+def renewals(peer: Any, emitted: list[Any]) -> list[int]:
     """Return the numbers of our createWants calls."""
-    return [call.call for call in peer.probe.opened(found) if call.name == ("blobs", "createWants")]
+    return [
+        call.call for call in peer.probe.opened(emitted) if call.name == ("blobs", "createWants")
+    ]
 
 
 def test_an_announced_blob_is_fetched_only_once_it_is_wanted(peer: Any) -> None:
@@ -49,17 +51,17 @@ def test_an_announced_blob_is_fetched_only_once_it_is_wanted(peer: Any) -> None:
 def test_an_announced_blob_is_fetched_for_a_friend(peer: Any, asker: int) -> None:
     connections = {number: peer.connect(number) for number in (FRIEND, OTHER_FRIEND)}
     peer.say(connections[FRIEND], {BLOB: 5})
-    asked = peer.say(connections[asker], {BLOB: -1})
-    assert requested(peer, asked) == [(connections[FRIEND], BLOB)]
+    after_want = peer.say(connections[asker], {BLOB: -1})
+    assert requested(peer, after_want) == [(connections[FRIEND], BLOB)]
 
 
 def test_a_stranger_learns_nothing_by_announcing(peer: Any) -> None:
     stranger = peer.connect(STRANGER)
     peer.say(stranger, {BLOB: 5, OLDER_BLOB: -1})
-    found = [*peer.want(BLOB), *peer.probe.wait(2 * WANT_ANSWER_S)]
-    assert (peer.notices(found), peer.gets(found), renewals(peer, found)) == ([], [], [])
-    named = peer.probe.dispatch(events.BlobsNamed((BLOB,), {}))
-    assert requested(peer, named) == [(stranger, BLOB)]
+    emitted = [*peer.want(BLOB), *peer.probe.wait(2 * WANT_ANSWER_S)]
+    assert (peer.notices(emitted), peer.gets(emitted), renewals(peer, emitted)) == ([], [], [])
+    after_naming = peer.probe.dispatch(events.BlobsNamed((BLOB,), {}))
+    assert requested(peer, after_naming) == [(stranger, BLOB)]
 
 
 def test_an_announced_blob_over_the_size_limit_is_not_fetched(peer: Any) -> None:
@@ -71,10 +73,10 @@ def test_an_unanswered_want_is_repeated_after_a_new_call(peer: Any) -> None:
     friend = peer.connect(FRIEND)
     peer.say(friend, {BLOB: 5})
     peer.want(OLDER_BLOB)
-    found = peer.probe.wait(WANT_ANSWER_S)
-    (call,) = renewals(peer, found)
-    assert peer.notices(found) == [(friend, {OLDER_BLOB: -1})]
-    assert peer.probe.errors(found) == [], "the earlier call stays open"
+    emitted = peer.probe.wait(WANT_ANSWER_S)
+    (call,) = renewals(peer, emitted)
+    assert peer.notices(emitted) == [(friend, {OLDER_BLOB: -1})]
+    assert peer.probe.errors(emitted) == [], "the earlier call stays open"
     answered = peer.probe.say(friend, {OLDER_BLOB: 7}, call=call)
     assert requested(peer, answered) == [(friend, OLDER_BLOB)]
 

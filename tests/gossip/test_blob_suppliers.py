@@ -51,9 +51,9 @@ class Scene:
 
     def trickle(self, connection: int, seconds: float, bytes_per_s: int = 1) -> None:
         for _ in range(int(seconds)):
-            for each in self.asked(connection):
-                part = self.data[each.blob][each.received : each.received + bytes_per_s]
-                self.peer.give(connection, each.call, part)
+            for download in self.asked(connection):
+                part = self.data[download.blob][download.received : download.received + bytes_per_s]
+                self.peer.give(connection, download.call, part)
                 self.peer.disk()
             self.probe.wait(1)
 
@@ -71,70 +71,70 @@ def scene(peer: Any) -> Scene:
 
 
 def test_only_a_right_hash_earns_more_requests(scene: Scene) -> None:
-    one = scene.peer.connect(1)
-    scene.announce(1, LARGE, one)
-    scene.announce(50, 10, one)
-    scene.trickle(one, 1, LARGE - 1)
-    assert len(scene.asked(one)) == 1
-    scene.deliver(one)
-    assert len(scene.asked(one)) == 4
+    connection = scene.peer.connect(1)
+    scene.announce(1, LARGE, connection)
+    scene.announce(50, 10, connection)
+    scene.trickle(connection, 1, LARGE - 1)
+    assert len(scene.asked(connection)) == 1
+    scene.deliver(connection)
+    assert len(scene.asked(connection)) == 4
 
 
 def test_requests_are_limited_for_each_peer_and_in_all(scene: Scene) -> None:
     connections = [scene.connect_proven(number) for number in (1, 2, 3)]
     scene.announce(100, 10, *connections)
-    counts = [len(scene.asked(each)) for each in connections]
+    counts = [len(scene.asked(connection)) for connection in connections]
     assert counts == [REQUESTS_PER_PEER_MAX, REQUESTS_MAX - REQUESTS_PER_PEER_MAX, 1]
 
 
 def test_little_waits_for_a_slow_disk(scene: Scene) -> None:
-    one = scene.connect_proven(1)
-    scene.announce(10, LARGE, one)
+    connection = scene.connect_proven(1)
+    scene.announce(10, LARGE, connection)
     sent = 0
-    while asked := scene.asked(one):
-        scene.peer.give(one, asked[0].call, scene.data[asked[0].blob])
-        scene.probe.end(one, asked[0].call)
+    while downloads := scene.asked(connection):
+        scene.peer.give(connection, downloads[0].call, scene.data[downloads[0].blob])
+        scene.probe.end(connection, downloads[0].call)
         sent += LARGE
     assert BLOB_BYTES_MAX <= sent < BLOB_BYTES_MAX + LARGE
 
 
 @pytest.mark.parametrize("fault", ["lie", "stall", "trickle"])
 def test_a_peer_that_turns_bad_keeps_one_request(scene: Scene, fault: str) -> None:
-    one = scene.connect_proven(1)
-    scene.announce(20, 100, one)
-    assert len(scene.asked(one)) == 20
+    connection = scene.connect_proven(1)
+    scene.announce(20, 100, connection)
+    assert len(scene.asked(connection)) == 20
     if fault == "lie":
-        scene.deliver(one, is_wrong=True)
+        scene.deliver(connection, is_wrong=True)
     else:
-        scene.trickle(one, DOWNLOAD_STALL_S + 1, int(fault == "trickle"))
-    assert len(scene.asked(one)) == 1
+        scene.trickle(connection, DOWNLOAD_STALL_S + 1, int(fault == "trickle"))
+    assert len(scene.asked(connection)) == 1
     assert scene.probe.errors(scene.probe.everything).count("not now") == 19
 
 
 def test_later_blobs_do_not_hide_that_the_first_has_stalled(scene: Scene) -> None:
-    one = scene.connect_proven(1)
-    scene.announce(2, 100, one)
-    _first, second = scene.asked(one)
+    connection = scene.connect_proven(1)
+    scene.announce(2, 100, connection)
+    _first, second = scene.asked(connection)
     for _ in range(int(DOWNLOAD_STALL_S) + 1):
-        scene.peer.give(one, second.call, b"x")
+        scene.peer.give(connection, second.call, b"x")
         scene.probe.wait(1)
     assert "stalled" in scene.probe.errors(scene.probe.everything)
 
 
 def test_a_missing_blob_does_not_end_the_other_requests(scene: Scene) -> None:
-    one = scene.connect_proven(1)
-    scene.announce(3, 100, one)
-    first, *others = scene.asked(one)
-    scene.probe.end(one, first.call, "could not get blob")
-    assert scene.asked(one) == others
+    connection = scene.connect_proven(1)
+    scene.announce(3, 100, connection)
+    first, *others = scene.asked(connection)
+    scene.probe.end(connection, first.call, "could not get blob")
+    assert scene.asked(connection) == others
 
 
 def test_a_disconnect_drops_every_partial_blob(scene: Scene) -> None:
-    one = scene.connect_proven(1)
-    scene.announce(3, 100, one)
-    scene.trickle(one, 1)
-    found = scene.probe.dispatch(events.Disconnected(one, "gone"))
-    assert len(scene.probe.of(effects.DropBlob, found)) == 3
+    connection = scene.connect_proven(1)
+    scene.announce(3, 100, connection)
+    scene.trickle(connection, 1)
+    emitted = scene.probe.dispatch(events.Disconnected(connection, "gone"))
+    assert len(scene.probe.of(effects.DropBlob, emitted)) == 3
 
 
 def test_a_fast_peer_takes_over_all_that_a_silent_one_holds(scene: Scene) -> None:
@@ -161,7 +161,7 @@ def test_a_bad_rival_does_not_interrupt_the_first_download(scene: Scene, fault: 
     scene.trickle(slow, 60, 10_000)
     scene.deliver(slow)
     assert blob in scene.probe.blobs.held
-    assert [each[0] for each in scene.peer.gets(scene.probe.everything)] == [slow, bad]
+    assert [get[0] for get in scene.peer.gets(scene.probe.everything)] == [slow, bad]
 
 
 def test_a_rival_continues_if_the_first_download_fails(scene: Scene) -> None:
@@ -186,26 +186,30 @@ def test_few_rivals_are_tried_if_our_own_line_is_slow(
 
 
 def test_a_part_of_a_chunk_is_progress_for_its_blob_and_those_behind_it(scene: Scene) -> None:
-    one = scene.connect_proven(1)
-    blobs = scene.announce(2, 100, one) + scene.announce(2, LARGE, one) + scene.announce(1, 100)
-    _first, second, _third = scene.asked(one)
-    scene.probe.receive(one, FrameArriving(second.call))
+    connection = scene.connect_proven(1)
+    blobs = (
+        scene.announce(2, 100, connection)
+        + scene.announce(2, LARGE, connection)
+        + scene.announce(1, 100)
+    )
+    _first, second, _third = scene.asked(connection)
+    scene.probe.receive(connection, FrameArriving(second.call))
     moved = [scene.probe.node.blobs_moved_at([blob]) == scene.probe.now for blob in blobs]
     assert moved == [False, True, True, True, False]
 
 
 def test_a_stalled_download_restarts_once_the_peer_answers_again(scene: Scene) -> None:
-    one = scene.peer.connect(1)
-    (blob,) = scene.announce(1, 100, one)
-    assert scene.peer.notices(scene.probe.wait(DOWNLOAD_STALL_S + 1)) == [(one, {blob: -1})]
-    assert scene.asked(one) == []
-    scene.peer.say(one, {blob: 100})
-    assert len(scene.asked(one)) == 1
+    connection = scene.peer.connect(1)
+    (blob,) = scene.announce(1, 100, connection)
+    assert scene.peer.notices(scene.probe.wait(DOWNLOAD_STALL_S + 1)) == [(connection, {blob: -1})]
+    assert scene.asked(connection) == []
+    scene.peer.say(connection, {blob: 100})
+    assert len(scene.asked(connection)) == 1
 
 
 def test_the_times_of_old_transfers_are_forgotten(scene: Scene) -> None:
-    one = scene.peer.connect(1)
-    blobs = scene.announce(TRANSFERS_REMEMBERED_MAX + 1, 10, one)
+    connection = scene.peer.connect(1)
+    blobs = scene.announce(TRANSFERS_REMEMBERED_MAX + 1, 10, connection)
     for _ in blobs:
-        scene.deliver(one)
+        scene.deliver(connection)
     assert [blob for blob in blobs if scene.probe.node.blobs_moved_at([blob]) < 0] == blobs[:1]

@@ -46,9 +46,9 @@ def offer(peer: Any) -> None:
     peer.probe.dispatch(events.BlobsOffered("test", (peer.probe.blobs.add(DATA),)))
 
 
-def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
+def serve(peer: Any, emitted: list[Any], queued_bytes: int = 0) -> list[Any]:
     """Report that the run in these effects was read and sent."""
-    (run,) = peer.probe.of(effects.ReadBlob, found)
+    (run,) = peer.probe.of(effects.ReadBlob, emitted)
     event = events.BlobRead(run.connection, run.call, run.blob, run.end, queued_bytes)
     return list(peer.probe.dispatch(event))
 
@@ -56,17 +56,17 @@ def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
 @pytest.mark.parametrize("form", ["text", "id", "hash", "key"])
 def test_a_blob_is_served_in_runs_as_the_buffer_drains(peer: Any, form: str) -> None:
     offer(peer)
-    one = peer.connect(STRANGER)
-    found = get(peer, one, -1, BLOB if form == "text" else {form: BLOB, "max": len(DATA)})
-    runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, found)]
+    connection = peer.connect(STRANGER)
+    emitted = get(peer, connection, -1, BLOB if form == "text" else {form: BLOB, "max": len(DATA)})
+    runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, emitted)]
     assert runs == [(0, BLOB_RUN_BYTES)]
-    found = serve(peer, found, queued_bytes=500_000)
-    assert peer.probe.of(effects.ReadBlob, found) == []
-    assert len(peer.probe.of(effects.AwaitDrain, found)) == 1
-    found = peer.probe.dispatch(events.Drained(one, 0))
-    runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, found)]
+    emitted = serve(peer, emitted, queued_bytes=500_000)
+    assert peer.probe.of(effects.ReadBlob, emitted) == []
+    assert len(peer.probe.of(effects.AwaitDrain, emitted)) == 1
+    emitted = peer.probe.dispatch(events.Drained(connection, 0))
+    runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, emitted)]
     assert runs == [(BLOB_RUN_BYTES, len(DATA))]
-    serve(peer, found)
+    serve(peer, emitted)
     assert peer.probe.commands(EndCall) == [EndCall(-1)]
 
 
@@ -75,11 +75,11 @@ def test_blobs_are_served_one_after_the_other_and_messages_meanwhile(peer: Any) 
     probe.blobs.add(DATA)
     other = probe.blobs.add(DATA[1:])
     probe.hold(0, 3)
-    one = peer.connect(1)
-    found = get(peer, one, -1, BLOB)
-    assert peer.probe.of(effects.ReadBlob, get(peer, one, -2, other)) == []
+    connection = peer.connect(1)
+    emitted = get(peer, connection, -1, BLOB)
+    assert peer.probe.of(effects.ReadBlob, get(peer, connection, -2, other)) == []
     probe.call(
-        one,
+        connection,
         "createHistoryStream",
         args=orjson.dumps([{"id": probe.own}]),
         kind=CallKind.SOURCE,
@@ -87,9 +87,9 @@ def test_blobs_are_served_one_after_the_other_and_messages_meanwhile(peer: Any) 
     )
     assert len(probe.of(effects.SendMessages)) == 1
     order = []
-    while runs := probe.of(effects.ReadBlob, found):
+    while runs := probe.of(effects.ReadBlob, emitted):
         order.append(runs[0].call)
-        found = serve(peer, found)
+        emitted = serve(peer, emitted)
     assert order == [-1, -1, -2, -2]
 
 
@@ -117,40 +117,40 @@ def test_what_is_not_served_ends_at_once(
 ) -> None:
     peer.probe.blobs.add(DATA)
     peer.probe.blobs.held[blob_of(b"")] = b""
-    found = get(peer, peer.connect(1), -1, argument, name=name)
-    assert peer.probe.commands(EndCall, found) == [EndCall(-1, error)]
-    assert peer.probe.of(effects.ReadBlob, found) == []
+    emitted = get(peer, peer.connect(1), -1, argument, name=name)
+    assert peer.probe.commands(EndCall, emitted) == [EndCall(-1, error)]
+    assert peer.probe.of(effects.ReadBlob, emitted) == []
 
 
 def test_slices_are_half_open(peer: Any) -> None:
     peer.probe.blobs.add(DATA)
-    found = get(peer, peer.connect(1), -1, {"key": BLOB, "start": 3, "end": 9.0}, name="getSlice")
-    assert [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, found)] == [(3, 9)]
+    emitted = get(peer, peer.connect(1), -1, {"key": BLOB, "start": 3, "end": 9.0}, name="getSlice")
+    assert [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, emitted)] == [(3, 9)]
 
 
 def test_a_blob_that_cannot_be_read_ends_with_an_error(peer: Any) -> None:
     peer.probe.blobs.add(DATA)
-    one = peer.connect(1)
-    get(peer, one, -1, BLOB)
-    peer.probe.dispatch(events.BlobRead(one, -1, BLOB, 0, 0))
+    connection = peer.connect(1)
+    get(peer, connection, -1, BLOB)
+    peer.probe.dispatch(events.BlobRead(connection, -1, BLOB, 0, 0))
     assert peer.probe.commands(EndCall) == [EndCall(-1, "could not get blob")]
 
 
 def test_a_caller_that_hangs_up_is_served_no_further(peer: Any) -> None:
     peer.probe.blobs.add(DATA)
-    one = peer.connect(1)
-    found = get(peer, one, -1, BLOB)
-    get(peer, one, -2, BLOB)
-    peer.probe.end(one, -1)
-    found = serve(peer, found)
-    assert [run.call for run in peer.probe.of(effects.ReadBlob, found)] == [-2]
+    connection = peer.connect(1)
+    emitted = get(peer, connection, -1, BLOB)
+    get(peer, connection, -2, BLOB)
+    peer.probe.end(connection, -1)
+    emitted = serve(peer, emitted)
+    assert [run.call for run in peer.probe.of(effects.ReadBlob, emitted)] == [-2]
 
 
 def test_a_stranger_may_ask_for_few_at_once(peer: Any) -> None:
     offer(peer)
-    one = peer.connect(STRANGER)
+    connection = peer.connect(STRANGER)
     for call in range(1, 34):
-        get(peer, one, -call, BLOB)
+        get(peer, connection, -call, BLOB)
     assert peer.probe.errors(peer.probe.everything) == ["too many blobs at once"]
 
 
@@ -168,61 +168,63 @@ def test_a_stranger_may_ask_for_few_at_once(peer: Any) -> None:
 )
 def test_has_and_size(peer: Any, name: str, argument: Any, answer: Any) -> None:
     offer(peer)
-    one = peer.connect(STRANGER)
+    connection = peer.connect(STRANGER)
     args = orjson.dumps([argument])
-    peer.probe.call(one, "blobs", name, args=args, kind=CallKind.ASYNC, number=-1)
-    assert [orjson.loads(each.body) for each in peer.probe.commands(Answer)] == [answer]
+    peer.probe.call(connection, "blobs", name, args=args, kind=CallKind.ASYNC, number=-1)
+    assert [orjson.loads(reply.body) for reply in peer.probe.commands(Answer)] == [answer]
 
 
 @pytest.mark.parametrize("argument", ["nonsense", [BLOB, 5], None, {}, [BLOB] * 1001])
 def test_has_of_nonsense_is_refused(peer: Any, argument: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     args = orjson.dumps([argument])
-    peer.probe.call(one, "blobs", "has", args=args, kind=CallKind.ASYNC, number=-1)
+    peer.probe.call(connection, "blobs", "has", args=args, kind=CallKind.ASYNC, number=-1)
     (error,) = peer.probe.errors()
     assert error.startswith(("invalid id:", "too many ids"))
 
 
 def test_changes_are_sent_to_friends_only(peer: Any) -> None:
-    one = peer.connect(1)
+    friend = peer.connect(1)
     stranger = peer.connect(STRANGER)
-    for connection in (one, stranger):
+    for connection in (friend, stranger):
         peer.probe.call(connection, "blobs", "changes", kind=CallKind.SOURCE, number=-7)
     assert peer.probe.errors() == ["method:blobs,changes is not in list of allowed methods"]
     peer.probe.blobs.add(DATA)
     peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
-    sent = [each for each in peer.probe.commands(SendItems) if each.call == -7]
+    sent = [command for command in peer.probe.commands(SendItems) if command.call == -7]
     assert sent == [SendItems(-7, BodyType.TEXT, (BLOB.encode(),))]
 
 
 def test_a_peer_without_wants_is_asked_by_has_and_changes(peer: Any) -> None:
     probe = peer.probe
     peer.want(BLOB)
-    one = peer.connect(1, listens=False)
+    old_peer = peer.connect(1, listens=False)
     error = "method:blobs,createWants is not in list of allowed methods"
-    probe.end(one, peer.wants_calls[one], error)
+    probe.end(old_peer, peer.wants_calls[old_peer], error)
     changes, has = probe.opened()
     assert (changes.name, changes.kind) == (("blobs", "changes"), CallKind.SOURCE)
     assert (has.name, has.args) == (("blobs", "has"), orjson.dumps([[BLOB]]))
-    probe.receive(one, AnswerReceived(has.call, BodyType.JSON, b"[true]"))
+    probe.receive(old_peer, AnswerReceived(has.call, BodyType.JSON, b"[true]"))
     ((connection, call, _),) = peer.gets()
     peer.transfer(connection, call, DATA)
     assert BLOB in probe.blobs.held
     peer.want(MANY[0])
     (has,) = probe.opened()
-    probe.receive(one, AnswerReceived(has.call, BodyType.JSON, b"[false]"))
+    probe.receive(old_peer, AnswerReceived(has.call, BodyType.JSON, b"[false]"))
     assert peer.gets() == []
-    probe.receive(one, ItemsReceived(changes.call, BodyType.TEXT, [MANY[0].encode(), b"nonsense"]))
+    probe.receive(
+        old_peer, ItemsReceived(changes.call, BodyType.TEXT, [MANY[0].encode(), b"nonsense"])
+    )
     assert [blob for _, _, blob in peer.gets()] == [MANY[0]]
-    probe.end(one, changes.call, "no")
+    probe.end(old_peer, changes.call, "no")
     peer.want(MANY[1])
     assert probe.opened() == [], "this too is refused: it is left alone"
 
 
 def test_an_end_without_an_error_or_after_data_starts_no_fallback(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     two = peer.connect(2)
-    peer.probe.end(one, peer.wants_calls[one])
+    peer.probe.end(connection, peer.wants_calls[connection])
     assert peer.probe.opened() == []
     peer.say(two, {})
     peer.probe.end(two, peer.wants_calls[two], "unexpected end of parent stream")

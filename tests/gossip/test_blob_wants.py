@@ -34,19 +34,19 @@ MANY = [blob_of(b"%d" % number) for number in range(7000)]
 def test_a_node_without_blobs_neither_asks_nor_serves(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
-    assert not [each for each in probe.opened() if each.name[0] == "blobs"]
+    assert not [call for call in probe.opened() if call.name[0] == "blobs"]
     probe.call(connection, "blobs", "createWants", kind=CallKind.SOURCE)
     assert probe.errors() == ["method:blobs,createWants is not in list of allowed methods"]
     probe.dispatch(events.BlobWanted(BLOB))
 
 
 def test_the_first_object_is_all_that_is_wanted_even_if_nothing(peer: Any) -> None:
-    one = peer.connect(1)
-    assert peer.notices() == [(one, {})]
+    first = peer.connect(1)
+    assert peer.notices() == [(first, {})]
     peer.want(BLOB)
-    assert peer.notices() == [(one, {BLOB: -1})]
-    two = peer.connect(2)
-    assert peer.notices() == [(two, {BLOB: -1})]
+    assert peer.notices() == [(first, {BLOB: -1})]
+    second = peer.connect(2)
+    assert peer.notices() == [(second, {BLOB: -1})]
     assert peer.want(BLOB) == [], "wanting twice says nothing new"
 
 
@@ -64,12 +64,14 @@ def test_a_want_of_a_stored_blob_is_answered_and_not_forwarded(peer: Any) -> Non
 def test_wants_of_friends_go_on_as_far_as_sympathy(
     peer: Any, hops: int, forwarded: int | None
 ) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
-    peer.say(one, {BLOB: hops})
-    expected = [] if forwarded is None else [(one, {BLOB: forwarded}), (two, {BLOB: forwarded})]
+    first = peer.connect(1)
+    second = peer.connect(2)
+    peer.say(first, {BLOB: hops})
+    expected = (
+        [] if forwarded is None else [(first, {BLOB: forwarded}), (second, {BLOB: forwarded})]
+    )
     assert sorted(peer.notices()) == expected
-    peer.say(two, {BLOB: len(DATA)})
+    peer.say(second, {BLOB: len(DATA)})
     assert len(peer.gets()) == len(expected) / 2
 
 
@@ -97,8 +99,8 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
     stranger = peer.connect(STRANGER)
     peer.say(stranger, {BLOB: -1})
     follow = Contact(probe.own, probe.ids[STRANGER], 1, 50)
-    found = probe.dispatch(events.Ingested(None, 0, (), contacts=(follow,))) + probe.wait(1)
-    assert (friend, {BLOB: -2}) in peer.notices(found)
+    emitted = probe.dispatch(events.Ingested(None, 0, (), contacts=(follow,))) + probe.wait(1)
+    assert (friend, {BLOB: -2}) in peer.notices(emitted)
     unfollow = Contact(probe.own, probe.ids[STRANGER], -2, 51)
     probe.dispatch(events.Ingested(None, 0, (), contacts=(unfollow,)))
     probe.wait(1)
@@ -108,104 +110,104 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
 
 
 def test_the_nearest_want_counts_and_an_echo_does_not(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
-    three = peer.connect(3)
-    peer.say(one, {BLOB: -2})
-    assert (three, {BLOB: -3}) in peer.notices()
-    peer.say(two, {BLOB: -1})
-    assert (three, {BLOB: -2}) in peer.notices()
-    for connection, hops in ((three, -1), (three, -2), (one, -3)):
+    first = peer.connect(1)
+    second = peer.connect(2)
+    third = peer.connect(3)
+    peer.say(first, {BLOB: -2})
+    assert (third, {BLOB: -3}) in peer.notices()
+    peer.say(second, {BLOB: -1})
+    assert (third, {BLOB: -2}) in peer.notices()
+    for connection, hops in ((third, -1), (third, -2), (first, -3)):
         peer.say(connection, {BLOB: hops})
         assert peer.notices() == []
     peer.want(BLOB)
-    assert (three, {BLOB: -1}) in peer.notices()
+    assert (third, {BLOB: -1}) in peer.notices()
 
 
 def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
-    peer.say(one, {BLOB: -1})
-    assert (two, {BLOB: -2}) in peer.notices()
-    peer.say(two, {BLOB: -3})
-    peer.probe.dispatch(events.Disconnected(one, "gone"))
+    first = peer.connect(1)
+    second = peer.connect(2)
+    peer.say(first, {BLOB: -1})
+    assert (second, {BLOB: -2}) in peer.notices()
+    peer.say(second, {BLOB: -3})
+    peer.probe.dispatch(events.Disconnected(first, "gone"))
     assert peer.probe.node.snapshot().blobs_wanted == 0
     peer.want(BLOB)
-    peer.say(two, {BLOB: -2})
+    peer.say(second, {BLOB: -2})
     for blob in MANY[:WANTS_OWN_MAX]:
         peer.want(blob)
     assert BLOB not in peer.probe.node._state.blobs.wants, "the oldest was forgotten"
 
 
 def test_a_new_blob_is_announced_to_the_peers_that_wanted_it(peer: Any) -> None:
-    one = peer.connect(1)
-    two = peer.connect(2)
-    three = peer.connect(STRANGER)
+    first = peer.connect(1)
+    second = peer.connect(2)
+    third = peer.connect(STRANGER)
     peer.probe.dispatch(events.BlobsOffered("test", (BLOB,)))
-    peer.say(one, {BLOB: -1})
-    peer.say(three, {BLOB: -1})
-    peer.say(two, {BLOB: len(DATA)})
+    peer.say(first, {BLOB: -1})
+    peer.say(third, {BLOB: -1})
+    peer.say(second, {BLOB: len(DATA)})
     ((connection, call, _blob),) = peer.gets()
-    found = peer.transfer(connection, call, DATA)
-    assert sorted(peer.notices(found)) == [(one, {BLOB: len(DATA)}), (three, {BLOB: len(DATA)})]
-    assert peer.probe.of(effects.Notify, found) == [], "nobody here wanted it"
+    emitted = peer.transfer(connection, call, DATA)
+    assert sorted(peer.notices(emitted)) == [(first, {BLOB: len(DATA)}), (third, {BLOB: len(DATA)})]
+    assert peer.probe.of(effects.Notify, emitted) == [], "nobody here wanted it"
     assert peer.probe.node.snapshot().blobs_wanted == 0
 
 
 def test_the_user_is_notified_of_a_wanted_blob(peer: Any) -> None:
-    one = peer.connect(1)
+    supplier = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: len(DATA)})
+    peer.say(supplier, {BLOB: len(DATA)})
     ((connection, call, blob),) = peer.gets()
-    assert (connection, blob) == (one, BLOB)
-    found = peer.transfer(connection, call, DATA)
-    assert [each.detail for each in peer.probe.of(effects.Notify, found)] == [BLOB]
+    assert (connection, blob) == (supplier, BLOB)
+    emitted = peer.transfer(connection, call, DATA)
+    assert [notice.detail for notice in peer.probe.of(effects.Notify, emitted)] == [BLOB]
     assert peer.probe.blobs.held[BLOB] == DATA
 
 
 def test_a_get_names_key_and_limit_as_javascript_peers_do(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     peer.want(BLOB)
-    peer.say(one, {BLOB: 5})
+    peer.say(connection, {BLOB: 5})
     (opened,) = peer.probe.opened()
     assert opened.kind is CallKind.SOURCE
     assert orjson.loads(opened.args) == [{"key": BLOB, "max": 5242880}]
 
 
 def test_a_peer_that_listens_later_gets_all_wants(peer: Any) -> None:
-    one = peer.connect(1, listens=False)
+    connection = peer.connect(1, listens=False)
     held = peer.probe.blobs.add(b"late")
     peer.want(BLOB)
-    peer.say(one, {held: -1})
+    peer.say(connection, {held: -1})
     assert peer.notices() == []
-    peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
-    assert peer.notices() == [(one, {BLOB: -1})]
-    peer.say(one, {held: -1})
-    assert peer.notices() == [(one, {held: 4})]
+    peer.probe.call(connection, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
+    assert peer.notices() == [(connection, {BLOB: -1})]
+    peer.say(connection, {held: -1})
+    assert peer.notices() == [(connection, {held: 4})]
 
 
 def test_a_blob_wanted_by_a_silent_peer_is_announced_once_it_listens(
     peer: Any,
 ) -> None:
-    one = peer.connect(1, listens=False)
-    peer.say(one, {BLOB: -3})
+    connection = peer.connect(1, listens=False)
+    peer.say(connection, {BLOB: -3})
     peer.probe.blobs.add(DATA)
     peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
-    peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
-    assert peer.notices() == [(one, {BLOB: len(DATA)})]
+    peer.probe.call(connection, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
+    assert peer.notices() == [(connection, {BLOB: len(DATA)})]
 
 
 def test_wants_wait_while_the_pipe_is_full_and_are_merged(peer: Any) -> None:
-    one = peer.connect(1)
+    connection = peer.connect(1)
     for blob in MANY[:900]:
         peer.probe.blobs.held[blob] = b"x"
-    found = []
+    emitted = []
     for _ in range(40):
-        found += peer.say(one, dict.fromkeys(MANY[:900], -1))
-    objects = len(peer.notices(found))
+        emitted += peer.say(connection, dict.fromkeys(MANY[:900], -1))
+    objects = len(peer.notices(emitted))
     assert objects < 10
-    found = peer.probe.dispatch(events.Drained(one, 0))
-    assert [len(told) for _, told in peer.notices(found)] == [900]
+    emitted = peer.probe.dispatch(events.Drained(connection, 0))
+    assert [len(notice) for _, notice in peer.notices(emitted)] == [900]
 
 
 def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
@@ -213,14 +215,14 @@ def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
     peer.connect(1)
     probe.blobs.add(DATA)
     probe.dispatch(events.BlobsNamed((BLOB,), {}))
-    found = probe.dispatch(events.BlobPushed(BLOB))
-    assert [told for _, told in peer.notices(found)] == [{BLOB: -1}, {BLOB: len(DATA)}]
+    emitted = probe.dispatch(events.BlobPushed(BLOB))
+    assert [notice for _, notice in peer.notices(emitted)] == [{BLOB: -1}, {BLOB: len(DATA)}]
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, ())]
     for number in (STRANGER, 2, 2, 3, 4):
         connection = peer.connect(number)
         assert peer.notices() == [(connection, {BLOB: -1}), (connection, {BLOB: len(DATA)})]
         peer.say(connection, {BLOB: len(DATA)})
-    assert [each.peers for each in probe.of(effects.SavePush, probe.everything)] == [
+    assert [save.peers for save in probe.of(effects.SavePush, probe.everything)] == [
         (),
         (probe.ids[2],),
         (probe.ids[2], probe.ids[3]),
@@ -246,8 +248,8 @@ def test_a_forwarded_push_is_followed_by_its_size_once_the_blob_is_here(peer: An
     peer.connect(STRANGER)
     assert (friend, {BLOB: -2}) in peer.notices(peer.say(author, {BLOB: -1}))
     ((_, call, _),) = peer.gets(peer.say(author, {BLOB: len(DATA)}))
-    told = peer.notices(peer.transfer(author, call, DATA))
-    assert dict(told) == {author: {BLOB: len(DATA)}, friend: {BLOB: len(DATA)}}
+    notices = peer.notices(peer.transfer(author, call, DATA))
+    assert dict(notices) == {author: {BLOB: len(DATA)}, friend: {BLOB: len(DATA)}}
 
 
 def test_the_oldest_push_gives_way(peer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -265,8 +267,8 @@ def test_pushes_go_on_in_the_next_run_and_end_with_the_blob(
     probe = make_probe(keeps_blobs=True, pushes=((BLOB, ()),))
     assert probe.of(effects.SavePush) == [], "what was read is not written again"
     peer = make_blob_probe(probe)
-    one = peer.connect(1)
-    assert peer.notices() == [(one, {BLOB: -1})]
+    connection = peer.connect(1)
+    assert peer.notices() == [(connection, {BLOB: -1})]
     probe.dispatch(events.BlobRemoved(BLOB))
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, None)]
     peer.connect(2)

@@ -19,8 +19,8 @@ OTHER = 3
 
 def relate(probe: Any, source: int, target: int, value: int, sequence: int, **more: Any) -> Any:
     contact = Contact(probe.ids[source], probe.ids[target], value, sequence, **more)
-    found = probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
-    return found + probe.wait(1.0)
+    emitted = probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
+    return emitted + probe.wait(1.0)
 
 
 def join(probe: Any, last_entry: int = 12, **more: Any) -> Any:
@@ -34,11 +34,11 @@ def join(probe: Any, last_entry: int = 12, **more: Any) -> Any:
 @pytest.fixture
 def probe(make_probe: Any) -> Any:
     """A core with 20 messages of a founder, whose 15th and 16th block the other two."""
-    made = make_probe()
-    made.hold(FOUNDER, 20)
-    relate(made, FOUNDER, MEMBER, BLOCK, 15)
-    relate(made, FOUNDER, OTHER, BLOCK, 16)
-    return made
+    probe = make_probe()
+    probe.hold(FOUNDER, 20)
+    relate(probe, FOUNDER, MEMBER, BLOCK, 15)
+    relate(probe, FOUNDER, OTHER, BLOCK, 16)
+    return probe
 
 
 @pytest.mark.parametrize(("last_entry", "limit"), [(12, 12), (18, 14)])

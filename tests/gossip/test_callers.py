@@ -32,8 +32,8 @@ def test_the_friend_is_asked_for_its_new_message(make_probe: Any, trick: str) ->
         else:
             call_and_claim(probe, 101 + second)
         probe.wait(1)
-    sent = [each for each in probe.of(Send, probe.everything) if each.connection == friend]
-    assert encode_note(0, receives=True) in [probe.notes([each]).get(FRIEND) for each in sent]
+    sent = [send for send in probe.of(Send, probe.everything) if send.connection == friend]
+    assert encode_note(0, receives=True) in [probe.notes([send]).get(FRIEND) for send in sent]
 
 
 def test_a_caller_who_delivers_remains_the_source(make_probe: Any) -> None:
@@ -45,5 +45,5 @@ def test_a_caller_who_delivers_remains_the_source(make_probe: Any) -> None:
         probe.give(caller, probe.message(FRIEND, sequence), call=-1)
         probe.ingest()
         probe.wait(1)
-    sent = [each for each in probe.of(Send, probe.everything) if each.connection == friend]
-    assert all(probe.notes([each]).get(FRIEND, 1) % 2 for each in sent)
+    sent = [send for send in probe.of(Send, probe.everything) if send.connection == friend]
+    assert all(probe.notes([send]).get(FRIEND, 1) % 2 for send in sent)

@@ -28,7 +28,7 @@ def test_a_jump_of_the_own_clock_asks_again_and_changes_no_reading(
     probe.give(connection, TOLD, call=call)
 
     sent = probe.commands(SendItems, probe.dispatch(events.ClockSet(2e12)))
-    assert [each.call for each in sent] == [call]
+    assert [command.call for command in sent] == [call]
     assert readings(probe) == [TOLD_S]
 
     for corrected in b"3000", b"2000", b"1000":  # also those that come too fast to be answered

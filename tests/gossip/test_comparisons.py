@@ -120,7 +120,7 @@ def test_strangers_who_dial_in_and_forgers_do_not_count(make_probe: Any) -> None
 def test_history_streams_do_not_count(core: Any) -> None:
     connection = core.connect(RELAY)
     streams = core.opened(core.wait(EBT_ANSWER_S_MAX + 1))
-    (stream,) = [each for each in streams if core.ids[FEED].encode() in each.args]
+    (stream,) = [call for call in streams if core.ids[FEED].encode() in call.args]
     core.give(connection, core.message(FEED, 4), call=stream.call)
     core.ingest()
     assert core.log.received(core.ids[FEED]) == 4

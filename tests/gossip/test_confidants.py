@@ -49,8 +49,8 @@ def ask(probe: Any, connection: int, *name: str, argument: Any, kind: CallKind) 
 
 
 def answer(probe: Any, connection: int, *name: str, argument: Any = None) -> Any:
-    found = ask(probe, connection, *name, argument=argument, kind=CallKind.ASYNC)
-    return orjson.loads(probe.commands(Answer, found)[0].body)
+    emitted = ask(probe, connection, *name, argument=argument, kind=CallKind.ASYNC)
+    return orjson.loads(probe.commands(Answer, emitted)[0].body)
 
 
 def learnt(peer: Any, number: int) -> set[str]:
@@ -58,23 +58,25 @@ def learnt(peer: Any, number: int) -> set[str]:
     probe = peer.probe
     member = peer.probe.ids[MEMBER]
     connection = peer.connect(number)
-    told = {"wants": WANTED in peer.notices()[0][1]}
-    told["asked"] = bool(peer.gets(peer.say(connection, {WANTED: 5})))
-    told["offer"] = (connection, {HELD: len(DATA)}) in peer.notices(
+    disclosures = {"wants": WANTED in peer.notices()[0][1]}
+    disclosures["asked"] = bool(peer.gets(peer.say(connection, {WANTED: 5})))
+    disclosures["offer"] = (connection, {HELD: len(DATA)}) in peer.notices(
         peer.say(connection, {HELD: -1})
     )
-    told["has"] = answer(probe, connection, "blobs", "has", argument=HELD)
-    told["size"] = answer(probe, connection, "blobs", "size", argument=HELD)
+    disclosures["has"] = answer(probe, connection, "blobs", "has", argument=HELD)
+    disclosures["size"] = answer(probe, connection, "blobs", "size", argument=HELD)
     got = ask(probe, connection, "blobs", "get", argument=HELD, kind=CallKind.SOURCE)
-    told["get"] = bool(probe.of(effects.ReadBlob, got))
-    told["clock"] = member in answer(probe, connection, "ebt", "clock")
+    disclosures["get"] = bool(probe.of(effects.ReadBlob, got))
+    disclosures["clock"] = member in answer(probe, connection, "ebt", "clock")
     options = {"id": member}
-    found = ask(probe, connection, "createHistoryStream", argument=options, kind=CallKind.SOURCE)
-    told["history"] = bool(probe.runs(found))
-    told["history calls"] = any(member.encode() in each.args for each in probe.opened(found))
+    emitted = ask(probe, connection, "createHistoryStream", argument=options, kind=CallKind.SOURCE)
+    disclosures["history"] = bool(probe.runs(emitted))
+    disclosures["history calls"] = any(
+        member.encode() in call.args for call in probe.opened(emitted)
+    )
     probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]', number=-2)
-    told["notes"] = MEMBER in probe.notes(call=-2)
-    return {name for name, is_told in told.items() if is_told}
+    disclosures["notes"] = MEMBER in probe.notes(call=-2)
+    return {name for name, is_told in disclosures.items() if is_told}
 
 
 HAVE = {"offer", "has", "size", "get"}
@@ -174,8 +176,8 @@ def test_a_stranger_does_not_see_the_owner_open_a_file_that_the_mirror_lacks(pee
     stranger = peer.connect(OTHER)
     peer.probe.dispatch(BlobsSought("mirror", {large: member}, {member: 100}, 100))
     assert not peer.gets(peer.say(stranger, {large: 1000}))
-    found = peer.probe.dispatch(events.BlobWanted(large))
-    assert (peer.notices(found), peer.gets(found)) == ([], [])
+    emitted = peer.probe.dispatch(events.BlobWanted(large))
+    assert (peer.notices(emitted), peer.gets(emitted)) == ([], [])
     assert peer.gets(peer.say(friend, {large: 1000}))
 
 
@@ -194,10 +196,10 @@ def test_notes_of_unchanged_feeds_show_a_stranger_only_public_circles(
         wish = events.ComparisonsWanted((far,))
     if is_early:
         probe.dispatch(wish)
-    found = probe.say(probe.connect(number, saved={far: 3}), {})
+    emitted = probe.say(probe.connect(number, saved={far: 3}), {})
     if not is_early:
-        found = probe.dispatch(wish)
-    assert (FAR in probe.notes(found)) == (number == FRIEND or why == "public circle")
+        emitted = probe.dispatch(wish)
+    assert (FAR in probe.notes(emitted)) == (number == FRIEND or why == "public circle")
 
 
 def test_a_waiting_stranger_is_notified_once_a_blob_is_offered(peer: Any) -> None:
@@ -226,13 +228,13 @@ def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
     probe.say(connection, {probe.ids[MEMBER]: 0, probe.ids[500]: 0}, call=-2)
     assert (probe.notes(call=-2), probe.runs()) == ({MEMBER: -1, 500: -1}, [])
     is_follow = way == "follow"
-    given = address(probe)
-    found = follow(probe, 0, OTHER) if is_follow else probe.dispatch(events.AddressAdded(given))
-    assert peer.notices(found) == [(connection, {WANTED: -1})]
-    assert probe.runs(found) == [(MEMBER, 1, 3)]
-    forgotten = events.AddressForgotten(given.address)
-    found = follow(probe, 0, OTHER, -2) if is_follow else probe.dispatch(forgotten)
-    assert probe.notes(found, call=-2)[MEMBER] == -1
+    entry = address(probe)
+    emitted = follow(probe, 0, OTHER) if is_follow else probe.dispatch(events.AddressAdded(entry))
+    assert peer.notices(emitted) == [(connection, {WANTED: -1})]
+    assert probe.runs(emitted) == [(MEMBER, 1, 3)]
+    forgotten = events.AddressForgotten(entry.address)
+    emitted = follow(probe, 0, OTHER, -2) if is_follow else probe.dispatch(forgotten)
+    assert probe.notes(emitted, call=-2)[MEMBER] == -1
     assert answer(probe, connection, "blobs", "has", argument=HELD) is False
 
 

@@ -131,7 +131,7 @@ def test_a_peer_that_claims_more_takes_over(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     first = probe.connect_ebt(2, {1: 4})
     second = probe.connect_ebt(3, {1: 8})
-    sent = {each.connection: each.command for each in probe.of(effects.Send)}
+    sent = {send.connection: send.command for send in probe.of(effects.Send)}
     assert orjson.loads(sent[second].items[0])[probe.ids[1]] == 0
     assert orjson.loads(sent[first].items[0]) == {probe.ids[1]: 1}
 
@@ -150,8 +150,8 @@ def test_when_the_source_says_no_the_next_one_is_asked_at_once(make_probe: Any) 
     first = probe.connect_ebt(2, {1: 8})
     second = probe.connect_ebt(3, {1: 8})
     probe.say(first, {probe.ids[1]: -1})
-    (asked,) = probe.of(effects.Send)
-    assert asked.connection == second
+    (request,) = probe.of(effects.Send)
+    assert request.connection == second
     assert probe.notes() == {1: 0}
 
 
@@ -170,15 +170,15 @@ def test_a_silent_source_is_replaced_after_three_seconds(make_probe: Any) -> Non
     probe.connect_ebt(2, {1: 8})
     second = probe.connect_ebt(3, {1: 8})
     assert probe.notes()[1] == 1
-    found = probe.wait(2.5, step_s=0.5)
-    assert probe.of(effects.Send, found) == []
-    found = probe.wait(1.5, step_s=0.5)
-    asked = [
-        each.connection
-        for each in probe.of(effects.Send, found)
-        if orjson.loads(each.command.items[0]).get(probe.ids[1]) == 0
+    emitted = probe.wait(2.5, step_s=0.5)
+    assert probe.of(effects.Send, emitted) == []
+    emitted = probe.wait(1.5, step_s=0.5)
+    asked_connections = [
+        send.connection
+        for send in probe.of(effects.Send, emitted)
+        if orjson.loads(send.command.items[0]).get(probe.ids[1]) == 0
     ]
-    assert asked == [second]
+    assert asked_connections == [second]
 
 
 def test_only_a_feed_that_is_behind_arms_the_stall_timer(make_probe: Any) -> None:
@@ -205,28 +205,28 @@ def test_a_source_that_sends_other_feeds_keeps_those_that_wait_their_turn(make_p
 def test_a_source_is_dropped_after_three_unmet_claims(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     liar = probe.connect_ebt(2, {1: 2_000_000})
-    asked = probe.notes()
+    first_notes = probe.notes()
     times = []
     for _ in range(100):
-        found = probe.wait(1.0)
-        if probe.notes(found).get(1) == 0:
+        emitted = probe.wait(1.0)
+        if probe.notes(emitted).get(1) == 0:
             times.append(probe.now - 1000.0)
-    assert asked[1] == 0
+    assert first_notes[1] == 0
     assert times[:3] == [3.0, 9.0, 21.0]
     assert len(times) == 4, "after that it is asked once a minute"
     probe.connect_ebt(3, {1: 2})
     assert probe.notes()[1] in {0, 1}
     honest = probe.of(effects.Send)
-    told = {each.connection: orjson.loads(each.command.items[0]) for each in honest}
-    assert told[liar][probe.ids[1]] == 1
-    assert len(told) == 2
+    notes = {send.connection: orjson.loads(send.command.items[0]) for send in honest}
+    assert notes[liar][probe.ids[1]] == 1
+    assert len(notes) == 2
 
 
 def test_our_own_slow_store_is_not_blamed_on_the_peer(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     first = probe.connect_ebt(2, {1: 8})
     probe.connect_ebt(3, {1: 8})
-    probe.give(first, *(probe.message(1, each) for each in range(1, 5)))
+    probe.give(first, *(probe.message(1, sequence) for sequence in range(1, 5)))
     taken = list(probe.out)
     assert probe.notes(probe.wait(30.0)) == {}
     probe.out = taken
@@ -285,11 +285,11 @@ def test_what_came_from_a_peer_is_not_sent_back_to_it(make_probe: Any) -> None:
     assert probe.notes() == {}
     second = probe.connect_ebt(3, {0: 0, 1: 7})
     probe.give(second, probe.message(1, 3))
-    found = probe.ingest()
-    assert [(run.connection, run.first) for run in probe.of(effects.SendMessages, found)] == [
+    emitted = probe.ingest()
+    assert [(run.connection, run.first) for run in probe.of(effects.SendMessages, emitted)] == [
         (first, 3)
     ]
-    assert probe.notes(found) == {}, "the second peer knows"
+    assert probe.notes(emitted) == {}, "the second peer knows"
 
 
 def test_a_duplicate_of_an_unasked_peer_is_answered_with_one_odd_note(make_probe: Any) -> None:
@@ -319,12 +319,12 @@ def test_following_later_asks_who_has_most(make_probe: Any) -> None:
     contact = Contact(probe.own, probe.ids[7], 1, 99)
     probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
     assert probe.of(effects.Send) == []
-    found = probe.wait(0.2, step_s=0.2)
-    told = {
-        each.connection: orjson.loads(each.command.items[0])
-        for each in probe.of(effects.Send, found)
+    emitted = probe.wait(0.2, step_s=0.2)
+    notes = {
+        send.connection: orjson.loads(send.command.items[0])
+        for send in probe.of(effects.Send, emitted)
     }
-    assert told == {poor: {probe.ids[7]: 1}, rich: {probe.ids[7]: 0}}
+    assert notes == {poor: {probe.ids[7]: 1}, rich: {probe.ids[7]: 0}}
 
 
 def test_unfollowing_says_so(make_probe: Any) -> None:
@@ -363,9 +363,9 @@ def test_a_block_during_a_session_stops_the_feed(make_probe: Any) -> None:
     assert probe.runs() == []
     unblock = Contact(probe.ids[1], probe.ids[2], -2, 6)
     probe.dispatch(events.Ingested(None, 0, (), contacts=(unblock,)))
-    found = probe.wait(0.2, step_s=0.2)
-    assert probe.notes(found) == {1: 8}
-    assert probe.runs(found) == [(1, 4, 4)], "its last note had been even"
+    emitted = probe.wait(0.2, step_s=0.2)
+    assert probe.notes(emitted) == {1: 8}
+    assert probe.runs(emitted) == [(1, 4, 4)], "its last note had been even"
 
 
 def test_blocking_a_peer_closes_the_connection(make_probe: Any) -> None:
@@ -445,7 +445,7 @@ def test_a_session_ended_for_a_duplicate_connection_is_reopened_at_once(
         call = opened.call
     assert probe.node.snapshot().peers[0].last_error is None
     probe.end(connection, call, "reconnected to peer")
-    assert {each.name for each in probe.opened()} == {("createHistoryStream",)}
+    assert {call.name for call in probe.opened()} == {("createHistoryStream",)}
 
 
 def test_an_invalid_message_stops_that_feed_and_no_other(make_probe: Any) -> None:
@@ -460,13 +460,13 @@ def test_an_invalid_message_stops_that_feed_and_no_other(make_probe: Any) -> Non
         probe.message(1, 3),
         probe.message(2, 2),
     )
-    found = probe.ingest()
+    emitted = probe.ingest()
     assert [probe.log.received(probe.ids[feed]) for feed in (1, 2)] == [1, 2]
     sends = [
-        (s.connection, orjson.loads(s.command.items[0])) for s in probe.of(effects.Send, found)
+        (s.connection, orjson.loads(s.command.items[0])) for s in probe.of(effects.Send, emitted)
     ]
     assert (bad, {probe.ids[1]: -1}) in sends
-    assert any(each[0] != bad and each[1].get(probe.ids[1]) == 2 for each in sends)
+    assert any(send[0] != bad and send[1].get(probe.ids[1]) == 2 for send in sends)
     probe.give(bad, probe.message(1, 2), probe.message(2, 3))
     (taken,) = probe.of(effects.Ingest)
     assert [raw.author for raw in taken.batch] == [probe.ids[2]]

@@ -33,7 +33,7 @@ def asked(victim: Any, wait_s: float) -> list[int]:
     """Return the connections that are asked for the friend's feed within some time."""
     request = f'"{victim.ids[FRIEND]}":0'.encode()
     sends = victim.of(effects.Send, victim.wait(wait_s))
-    return [each.connection for each in sends if request in b"".join(each.command.items)]
+    return [send.connection for send in sends if request in b"".join(send.command.items)]
 
 
 @pytest.mark.parametrize("is_followed", [True, False])
@@ -58,7 +58,9 @@ def test_replicated_callers_give_way_to_every_friend(victim: Any, is_client: boo
     for friend in (FRIEND, FRIEND + 1):
         victim.connect(friend, is_client=is_client)
         assert victim.closed() == ["gave-way"]
-    assert all(victim.node.is_reached(victim.ids[each]) for each in (ATTACKER, FRIEND, FRIEND + 1))
+    assert all(
+        victim.node.is_reached(victim.ids[number]) for number in (ATTACKER, FRIEND, FRIEND + 1)
+    )
 
 
 def test_replicated_callers_give_way_to_a_room_and_a_requested_stranger(victim: Any) -> None:

@@ -222,16 +222,16 @@ def test_without_ebt_it_may_ask_for_more_feeds_than_other_calls_allow(
     probe = make_probe(keeps_blobs=True)
     connection = probe.connect(GO, is_client=False)
     wire = Session(probe.node.calls_max(probe.ids[GO]))
-    found = probe.out
+    emitted = probe.out
     go = GoPeer()
     count = 100
     go.fetch([probe.ids[OTHER]] * count)
     while data := go.data_to_send():
         for event in wire.receive_data(data):
-            found += probe.receive(connection, event)
-        assert not probe.closed(found)
-        for each in probe.of(effects.Send, found):
-            wire.perform(each.command)
-        found = []
+            emitted += probe.receive(connection, event)
+        assert not probe.closed(emitted)
+        for send in probe.of(effects.Send, emitted):
+            wire.perform(send.command)
+        emitted = []
         go.receive_data(wire.data_to_send())
     assert go.fetched_count == count

@@ -21,7 +21,7 @@ def guards(probe: Any) -> list[Any]:
 def answer(probe: Any, connection: int, first: int, *messages: bytes) -> None:
     """Wait for the request for own messages from ``first`` on, and answer it."""
     probe.wait(1.0)
-    sent = [each for each in probe.everything if getattr(each, "connection", 0) == connection]
+    sent = [effect for effect in probe.everything if getattr(effect, "connection", 0) == connection]
     request = [call for call in probe.opened(sent) if b'"live":false' in call.args][-1]
     assert orjson.loads(request.args)[0]["seq"] == first
     probe.give(connection, *messages, call=request.call)
@@ -121,7 +121,9 @@ def test_two_peers_and_quiet_lift_the_guard(make_probe: Any) -> None:
     probe.wait(2.0)
     assert not probe.node.is_guarded
     assert guards(probe)[-1] == effects.SaveGuard(False, (probe.ids[1], probe.ids[2]))
-    assert any(each.topic == "guard-lifted" for each in probe.of(effects.Notify, probe.everything))
+    assert any(
+        notice.topic == "guard-lifted" for notice in probe.of(effects.Notify, probe.everything)
+    )
 
 
 def test_a_peer_that_does_not_replicate_the_feed_does_not_count(make_probe: Any) -> None:
@@ -172,7 +174,9 @@ def test_a_peer_that_left_holds_the_guard_for_a_day_and_no_longer(make_probe: An
     probe.wait(120.0)
     assert not probe.node.is_guarded
     (lifted,) = (
-        each for each in probe.of(effects.Notify, probe.everything) if each.topic == "guard-lifted"
+        notice
+        for notice in probe.of(effects.Notify, probe.everything)
+        if notice.topic == "guard-lifted"
     )
     assert "1 that said to have more of it did not come back" in lifted.detail
 
@@ -275,7 +279,7 @@ def test_a_peer_without_notes_counts_if_it_sends_just_the_newest_message(
     probe.hold(0, 2)
     probe.connect_ebt(1, {0: 4})
     silent = probe.connect_ebt(2) if speaks_ebt else connect_without_ebt(probe, 2)
-    answer(probe, silent, 2, *(probe.message(0, each) for each in sent))
+    answer(probe, silent, 2, *(probe.message(0, sequence) for sequence in sent))
     assert (probe.ids[2] in probe.node.own_feed.holders) is (2 in sent)
     probe.wait(11.0)
     assert probe.node.is_guarded is (sent != (2,))
@@ -321,7 +325,9 @@ def sites_probe(make_probe: Any, *hosts: int) -> Any:
     probe.hold(0, 1)
     site = site_address("https://dan.example", probe.ids[1])
     probe.dispatch(
-        events.SitesChanged({probe.ids[1]: (site,)}, frozenset(probe.ids[each] for each in hosts))
+        events.SitesChanged(
+            {probe.ids[1]: (site,)}, frozenset(probe.ids[number] for number in hosts)
+        )
     )
     for number, address in enumerate((site, events.AT_OWN_SITE), 1):
         connection = events.ConnectionId(100 + number)

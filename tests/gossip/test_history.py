@@ -178,7 +178,7 @@ def test_a_refused_client_asks_for_every_feed(make_probe: Any, error: str) -> No
     assert {call.name for call in calls} == {("createHistoryStream",)}
     assert [json.loads(call.args) for call in calls] == [
         [{"id": probe.ids[feed], "seq": seq, "live": True, "keys": False}]
-        for feed, seq in ((0, 1), *sorted(((1, 5), (2, 1)), key=lambda each: probe.ids[each[0]]))
+        for feed, seq in ((0, 1), *sorted(((1, 5), (2, 1)), key=lambda pair: probe.ids[pair[0]]))
     ]
 
 
@@ -220,8 +220,8 @@ def test_a_peer_that_refuses_history_too_is_not_asked_again(make_probe: Any) -> 
     probe = make_probe(follows=2)
     connection = probe.connect(9)
     probe.end(connection, 1, NOT_ALLOWED.format("ebt,replicate"))
-    found = probe.end(connection, 3, NOT_ALLOWED.format("createHistoryStream"))
-    assert probe.errors(found) == [None, None], "the other two streams are ended"
+    emitted = probe.end(connection, 3, NOT_ALLOWED.format("createHistoryStream"))
+    assert probe.errors(emitted) == [None, None], "the other two streams are ended"
     assert probe.opened(probe.wait(500.0, step_s=10.0)) == []
 
 
@@ -257,13 +257,13 @@ def test_streams_rotate_when_there_are_more_feeds(make_probe: Any) -> None:
     assert len(calls) == 256
     live = [json.loads(call.args)[0]["live"] for call in calls]
     assert live.count(True) == 224
-    asked = {json.loads(call.args)[0]["id"] for call in calls}
-    while len(asked) < 401:
+    requested_feeds = {json.loads(call.args)[0]["id"] for call in calls}
+    while len(requested_feeds) < 401:
         ended, calls = [c.call for c in calls if not json.loads(c.args)[0]["live"]], []
         for call in ended:
             calls += probe.opened(probe.end(connection, call))
         assert calls, "the rest is never asked for"
-        asked |= {json.loads(call.args)[0]["id"] for call in calls}
+        requested_feeds |= {json.loads(call.args)[0]["id"] for call in calls}
 
 
 class OldPeer(LabPeer):

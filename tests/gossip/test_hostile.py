@@ -102,7 +102,9 @@ def test_a_million_feeds_are_not_remembered(make_probe: Any) -> None:
     for number in range(0, 20_000, 1000):
         probe.say(connection, dict.fromkeys(feeds[number : number + 1000], 2_000))
         declined += sum(
-            len(orjson.loads(item)) for each in probe.commands(SendItems) for item in each.items
+            len(orjson.loads(item))
+            for command in probe.commands(SendItems)
+            for item in command.items
         )
         probe.dispatch(events.Drained(connection, 0))
     ids = [f"@{number}" for number in range(50_000)]
@@ -163,12 +165,12 @@ def test_messages_that_wait_for_the_store_are_bounded(make_probe: Any) -> None:
     assert sequence == 4_200
     probe.give(connection, *(probe.message(1, sequence + n) for n in range(1, 2_001)))
     more = probe.of(effects.Ingest)
-    assert [len(each.batch) for each in more] == [1000, 1000]
+    assert [len(ingest.batch) for ingest in more] == [1000, 1000]
     assert probe.of(effects.PauseReading) == [], "once is enough"
     resumed_at = 0
-    for each in batches + more:
+    for ingest in batches + more:
         if probe.of(
-            effects.ResumeReading, probe.dispatch(probe.log.ingest(connection, each.batch))
+            effects.ResumeReading, probe.dispatch(probe.log.ingest(connection, ingest.batch))
         ):
             resumed_at = probe.log.received(probe.ids[1])
     assert resumed_at == 3_900
@@ -252,7 +254,9 @@ def test_notes_are_merged_while_the_pipe_is_full(make_probe: Any) -> None:
     for _ in range(6):  # 300 kB of notes, unless they are merged
         for feed in range(1, 900):
             probe.grow(feed)
-            sent += sum(len(item) for each in probe.commands(SendItems) for item in each.items)
+            sent += sum(
+                len(item) for command in probe.commands(SendItems) for item in command.items
+            )
     assert 64 * 1024 <= sent < 128 * 1024
     assert probe.of(effects.AwaitDrain, probe.everything) == [effects.AwaitDrain(connection)]
     probe.dispatch(events.Drained(connection, 0))
@@ -298,15 +302,15 @@ def test_a_hostile_peer_does_not_hold_up_the_others(make_probe: Any) -> None:
     probe = make_probe(follows=5)
     bad = probe.connect_ebt(6, dict.fromkeys(range(1, 6), 2**31 - 2))
     good = probe.connect_ebt(7, dict.fromkeys(range(1, 6), 4))
-    found = probe.wait(4.0)
-    asked = {
+    emitted = probe.wait(4.0)
+    requested_feeds = {
         feed
-        for each in probe.of(effects.Send, found)
-        if each.connection == good
-        for feed, note in json.loads(each.command.items[0]).items()
+        for send in probe.of(effects.Send, emitted)
+        if send.connection == good
+        for feed, note in json.loads(send.command.items[0]).items()
         if note == 0
     }
-    assert asked == set(probe.ids[1:6])
+    assert requested_feeds == set(probe.ids[1:6])
     probe.give(bad, *(probe.message(feed, 1, valid=False) for feed in range(1, 6)))
     probe.ingest()
     probe.give(good, *(probe.message(feed, n) for feed in range(1, 6) for n in (1, 2)))
@@ -329,11 +333,11 @@ def test_answers_that_nobody_reads_are_not_given(make_probe: Any) -> None:
     for feed in range(1000):
         probe.hold(feed, 1)
     connection = probe.connect(1, is_client=False)
-    given = 0
+    answered_bytes = 0
     for number in range(1, 1001):
         probe.call(connection, "ebt", "clock", number=-number, kind=CallKind.ASYNC)
-        given += sum(len(answer.body) for answer in probe.commands(Answer))
-    assert given < 256 * 1024
+        answered_bytes += sum(len(answer.body) for answer in probe.commands(Answer))
+    assert answered_bytes < 256 * 1024
     probe.dispatch(events.Drained(connection, 0))
     probe.call(connection, "ebt", "clock", number=-2000, kind=CallKind.ASYNC)
     assert len(probe.commands(Answer)) == 1

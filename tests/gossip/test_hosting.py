@@ -32,7 +32,7 @@ def test_a_feed_is_carried_until_the_last_member_drops_it() -> None:
     feeds = [*map(lab_feed_id, range(8))]
     hosting = Hosting()
     for _ in range(300):
-        members = {feed: each for feed, each in hosting.members.items() if rng.random() < 0.7}
+        members = {feed: hosted for feed, hosted in hosting.members.items() if rng.random() < 0.7}
         for member in rng.sample(feeds, rng.randrange(3)):
             wanted = rng.sample(feeds, rng.randrange(4))
             contacts = dict.fromkeys(wanted[1:], False)
@@ -55,10 +55,10 @@ def calls_for_one_report(probe: Any, count: int) -> int:
         probe.dispatch(events.Connected(number, feed, False, events.IN_PROCESS, {}))  # type: ignore[arg-type]
         probe.call(number, "ebt", "replicate", args=b'[{"version":3,"format":"classic"}]')
         probe.say(number, dict.fromkeys(feeds, 0), call=-1)
-    assert [len(each.claims) for each in probe.node.ebt_sessions()] == [count] * count
+    assert [len(session.claims) for session in probe.node.ebt_sessions()] == [count] * count
     with cProfile.Profile() as profile:
         probe.dispatch(events.InterestsChanged(members | {feeds[1]: Interests(more, more)}))
-    return sum(each.callcount for each in profile.getstats())
+    return sum(entry.callcount for entry in profile.getstats())
 
 
 def test_one_members_report_costs_at_most_in_proportion_to_the_members(make_probe: Any) -> None:

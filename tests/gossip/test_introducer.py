@@ -35,9 +35,9 @@ class Scene:
         self.probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
 
     def befriend(self, *pairs: tuple[int, int]) -> None:
-        for one, other in pairs:
-            self.edge(one, other)
-            self.edge(other, one)
+        for first, second in pairs:
+            self.edge(first, second)
+            self.edge(second, first)
 
     def connect(self, number: int, address: str = "lab:1", *, is_client: bool = False) -> None:
         self._count += 1
@@ -46,10 +46,14 @@ class Scene:
 
     def sent(self, number: int) -> list[Any]:
         sends = self.probe.of(effects.Send, self.probe.everything)
-        return [each.command for each in sends if each.connection == self.connections[number]]
+        return [send.command for send in sends if send.connection == self.connections[number]]
 
     def offers(self, number: int) -> list[int]:
-        return [each.call for each in self.sent(number) if getattr(each, "name", 0) == INTRODUCE]
+        return [
+            command.call
+            for command in self.sent(number)
+            if getattr(command, "name", 0) == INTRODUCE
+        ]
 
     def attend(self, *numbers: int) -> None:
         for number in numbers:
@@ -58,9 +62,13 @@ class Scene:
             self.probe.say(self.connections[number], [self.ids[99]], call=self.offers(number)[-1])
 
     def lists(self, number: int) -> list[list[int]]:
-        items = [each for each in self.sent(number) if isinstance(each, SendItems)]
-        told = [orjson.loads(each.items[0]) for each in items if each.call in self.offers(number)]
-        return [[self.ids.index(feed) for feed in each["ids"]] for each in told]
+        items = [command for command in self.sent(number) if isinstance(command, SendItems)]
+        listings = [
+            orjson.loads(command.items[0])
+            for command in items
+            if command.call in self.offers(number)
+        ]
+        return [[self.ids.index(feed) for feed in listing["ids"]] for listing in listings]
 
     def tunnel(self, origin: int, target: int, /, **more: object) -> str | None:
         """Ask for a tunnel; return the refusal."""
@@ -133,7 +141,7 @@ def test_a_peer_that_does_not_know_the_call_is_left_alone(serving: Scene) -> Non
     serving.attend(5)
     assert len(serving.sent(4)) == before
     assert (serving.lists(1)[-1], serving.tunnel(1, 4)) == ([2], UNKNOWN)
-    assert {each.last_error for each in serving.probe.node.snapshot().peers} == {None}
+    assert {peer.last_error for peer in serving.probe.node.snapshot().peers} == {None}
 
 
 def test_only_those_who_follow_each_other_see_and_reach_each_other(serving: Scene) -> None:
@@ -156,7 +164,7 @@ def test_an_unfollow_or_a_block_ends_a_tunnel_at_once(
     assert serving.tunnel(1, 2) is None
     serving.edge(*edge, value)
     ends = serving.probe.of(effects.Relay)
-    assert {each.connection for each in ends} == {serving.connections[1], serving.connections[2]}
+    assert {end.connection for end in ends} == {serving.connections[1], serving.connections[2]}
     assert (serving.lists(1)[-1], serving.tunnel(1, 2)) == ([], UNKNOWN)
 
 
@@ -180,9 +188,9 @@ def test_a_used_up_limit_ends_and_refuses_tunnels(serving: Scene) -> None:
 
 def test_open_tunnels_are_limited(serving: Scene) -> None:
     def fill(*pairs: tuple[int, int]) -> int:
-        asked = [serving.tunnel(*pair, invite=serving.ids[99]) for pair in pairs * 4]
-        assert set(asked) == {None, BUSY}
-        return asked.count(None)
+        refusals = [serving.tunnel(*pair, invite=serving.ids[99]) for pair in pairs * 4]
+        assert set(refusals) == {None, BUSY}
+        return refusals.count(None)
 
     serving.attend(*range(4, 50))
     pair = fill((1, 2), (2, 1))
@@ -232,7 +240,7 @@ def test_friends_are_dialled_through_an_introducer_that_is_no_room(friend: Scene
     assert node.introduced_addresses() == (tunnel_address(ids[1], ids[0]),)
     assert (node.may_tunnel(ids[1], ids[2]), node.may_tunnel(ids[1], ids[9])) == (True, False)
     assert node.room(ids[1]).presence is Presence.AWAY
-    assert [each.source for each in node.snapshot().addresses] == ["introducer"]
+    assert [entry.source for entry in node.snapshot().addresses] == ["introducer"]
     friend.be_told(1, 2, is_used_up=True)
     assert node.introduced_addresses() == ()
 
@@ -290,6 +298,6 @@ def test_the_link_to_an_introducer_is_kept(scene: Scene, introduces: bool) -> No
     if introduces:
         scene.be_offered(last)
     probe.dispatch(events.LinksChanged(is_metered=True))
-    closed = [each.connection for each in probe.of(effects.Close)]
+    closed = [close.connection for close in probe.of(effects.Close)]
     assert closed
     assert (scene.connections[last] not in closed) == introduces

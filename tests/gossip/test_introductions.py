@@ -18,7 +18,7 @@ PICTURE = blob_id_from_bytes(bytes(range(32)))
 
 def questions(core: Any) -> list[Any]:
     calls = core.commands(OpenCall, core.everything)
-    return [each for each in calls if each.name == ("createHistoryStream",)]
+    return [call for call in calls if call.name == ("createHistoryStream",)]
 
 
 def about(author: str, subject: str, name: Any) -> bytes:
@@ -48,7 +48,7 @@ def test_both_ends_of_a_long_feed_are_read_once_and_not_stored(asked: Any) -> No
         core.end(connection, call)
     core.dispatch(events.IntroductionWanted(peer))
     core.wait(5)
-    assert [orjson.loads(each.args)[0]["seq"] for each in questions(core)] == [1, 4_001]
+    assert [orjson.loads(call.args)[0]["seq"] for call in questions(core)] == [1, 4_001]
     assert core.node.introductions() == {peer: {"name": "new"}}
     assert not core.of(effects.Ingest, core.everything)
 
@@ -83,8 +83,8 @@ def test_a_block_that_arrives_meanwhile_stops_the_request(
             core.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
         core.wait(1)
     content = {"type": "about", "about": peer, "image": PICTURE}
-    asking = [each for each in questions(core) if orjson.loads(each.args)[0]["id"] == peer]
-    for each in asking:
-        core.give(connection, orjson.dumps({"author": peer, "content": content}), call=each.call)
-        core.end(connection, each.call)
+    asking = [call for call in questions(core) if orjson.loads(call.args)[0]["id"] == peer]
+    for call in asking:
+        core.give(connection, orjson.dumps({"author": peer, "content": content}), call=call.call)
+        core.end(connection, call.call)
     assert (bool(asking), PICTURE in core.node.blob_wants()) == (is_asked, is_fetched)

@@ -24,8 +24,8 @@ def address(number: int, *, autoconnect: bool = True) -> Address:
 def test_addresses_are_dialled_at_the_start_a_few_at_a_time(make_probe: Any) -> None:
     probe = make_probe()
     book = tuple(address(number) for number in range(20))
-    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
-    dials = probe.of(effects.Dial, found)
+    emitted = probe.dispatch(events.Started((), book, 1, is_guarded=False))
+    dials = probe.of(effects.Dial, emitted)
     assert len(dials) == 8
     assert probe.own not in {dial.peer for dial in dials}
     probe.dispatch(events.DialFailed(dials[0].address, "no"))
@@ -72,9 +72,9 @@ def test_failures_are_remembered_and_forgotten(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(events.AddressAdded(address(5)))
     probe.dispatch(events.DialFailed("lab:5", "no"))
-    assert [each.failures for each in probe.of(effects.SaveAddress)] == [1]
+    assert [save.failures for save in probe.of(effects.SaveAddress)] == [1]
     probe.connect(5)
-    assert [each.failures for each in probe.of(effects.SaveAddress)] == [0]
+    assert [save.failures for save in probe.of(effects.SaveAddress)] == [0]
 
 
 def test_a_steady_connection_is_dialled_again_soon_a_short_one_later(make_probe: Any) -> None:
@@ -121,9 +121,9 @@ def test_of_two_simultaneous_connections_one_stays_by_rule(
     probe = make_probe()
     first = probe.connect(number, is_client=first_is_client)
     second = probe.connect(number, is_client=not first_is_client)
-    (closed,) = [each.connection for each in probe.of(effects.Close)]
-    kept = first if closed == second else second
-    client_kept = first_is_client if kept == first else not first_is_client
+    (closed,) = [close.connection for close in probe.of(effects.Close)]
+    survivor = first if closed == second else second
+    client_kept = first_is_client if survivor == first else not first_is_client
     assert client_kept == (probe.own > probe.ids[number])
     assert len(probe.node.snapshot().peers) == 1
 
@@ -133,7 +133,7 @@ def test_a_newer_connection_replaces_an_older_one(make_probe: Any) -> None:
     first = probe.connect_ebt(1, {1: 4})
     probe.wait(6.0)
     second = probe.connect(1, is_client=False)
-    assert [(each.connection, each.reason) for each in probe.of(effects.Close)] == [
+    assert [(close.connection, close.reason) for close in probe.of(effects.Close)] == [
         (first, "replaced")
     ]
     kinds = [type(effect) for effect in probe.out]

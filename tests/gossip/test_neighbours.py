@@ -54,11 +54,11 @@ class Scene:
         self.opened = 0
         self.node = Node(feed(0), MemoryLog(feed(0)), random.Random(1), parse_message)
         graph = {0: [ABSENT, *friends], ABSENT: FEEDS, **(follows or {})}
-        edges = [Contact(feed(a), feed(b), 1, 1) for a, each in graph.items() for b in each]
+        edges = [Contact(feed(a), feed(b), 1, 1) for a, followed in graph.items() for b in followed]
         self.dispatch(events.Started(tuple(edges), tuple(map(address, saved)), 2, is_guarded=False))
 
-    def dispatch(self, *told: events.Event) -> None:
-        queue = list(told)
+    def dispatch(self, *incoming: events.Event) -> None:
+        queue = list(incoming)
         for event in queue:
             for effect in self.node.handle(event, self.now):
                 queue += self._perform(effect)
@@ -68,7 +68,7 @@ class Scene:
             case effects.WakeAt(at):
                 self.wake_at = at
             case effects.Close(connection):
-                self.links = {n: each for n, each in self.links.items() if each != connection}
+                self.links = {n: link for n, link in self.links.items() if link != connection}
             case effects.Send(connection, OpenCall(call, ("whoami",))):
                 if connection not in map(self.links.get, self.silent):
                     return [events.FromPeer(connection, CallEnded(call, "no"))]
@@ -87,7 +87,7 @@ class Scene:
     def open(self, number: int, text: str) -> list[events.Event]:
         self.opened += 1
         connection = self.links[number] = ConnectionId(self.opened)
-        notes = orjson.dumps({feed(each): 0 for each in (number, *self.up[number])})
+        notes = orjson.dumps({feed(feed_number): 0 for feed_number in (number, *self.up[number])})
         return [
             events.Connected(connection, feed(number), True, text, {}),
             self.says(number, notes),
@@ -102,7 +102,7 @@ class Scene:
         self.dispatch(events.AddressesOffered(tuple(map(address, numbers))))
 
     def lose(self, *numbers: int) -> None:
-        self.dispatch(*[events.Disconnected(self.links.pop(each), "reset") for each in numbers])
+        self.dispatch(*[events.Disconnected(self.links.pop(number), "reset") for number in numbers])
 
     def run(self, seconds: float) -> list[int]:
         """Wake the core only when it asks for it; return whom it dialled."""
@@ -117,7 +117,7 @@ class Scene:
 
     def whys(self) -> Counter[str]:
         choices = self.node.choices(self.now)
-        return Counter(each.why for each in (*choices.links, *choices.candidates))
+        return Counter(choice.why for choice in (*choices.links, *choices.candidates))
 
 
 @pytest.fixture(autouse=True)
@@ -165,8 +165,8 @@ def test_a_stranger_who_calls_is_said_to_be_no_source() -> None:
     scene.offer([1])
     _as_client, notes = scene.open(stranger, "")
     scene.dispatch(events.Connected(scene.links[stranger], feed(stranger), False, "", {}), notes)
-    said = [describe_feeds(each) for each in scene.node.choices(scene.now).links]
-    assert [STRANGER in each for each in said] == [False, True]
+    descriptions = [describe_feeds(link) for link in scene.node.choices(scene.now).links]
+    assert [STRANGER in description for description in descriptions] == [False, True]
 
 
 def test_an_unknown_peer_is_judged_by_the_follow_graph() -> None:
@@ -247,21 +247,21 @@ def test_of_equal_peers_the_local_one_is_taken() -> None:
 
 def test_links_that_the_user_asks_for_may_exceed_the_limit() -> None:
     scene = among_strangers()
-    asked = range(50, 60)
-    scene.up |= dict.fromkeys(asked, ())
-    scene.dispatch(*[events.AddressAdded(address(each)) for each in asked])
+    requested = range(50, 60)
+    scene.up |= dict.fromkeys(requested, ())
+    scene.dispatch(*[events.AddressAdded(address(number)) for number in requested])
     scene.run(DAY_S)
     scene.lose(50)
     scene.run(1)
-    assert scene.links.keys() >= set(asked)
-    assert len(scene.links) == len(asked) + limits.CHOSEN_LINKS_MIN
+    assert scene.links.keys() >= set(requested)
+    assert len(scene.links) == len(requested) + limits.CHOSEN_LINKS_MIN
 
 
 def test_rooms_take_no_slot_and_one_exchange_reaches_all_saved() -> None:
     scene = Scene(dict.fromkeys(STRANGERS, ()), saved=STRANGERS)
     scene.dispatch(events.RoomsChanged((feed(min(set(STRANGERS) - set(scene.links))),)))
     assert len(scene.links) == 9
-    assert all(each.next_at is None for each in scene.node.snapshot().addresses)
+    assert all(entry.next_at is None for entry in scene.node.snapshot().addresses)
     scene.dispatch(events.LinksChanged(dials_all=True), events.LinksChanged(dials_all=True))
     scene.dispatch(events.LinksChanged(dials_all=False))
     assert len(scene.links) == len(STRANGERS)
@@ -460,7 +460,7 @@ def test_peers_that_bring_news_leave_a_slot_to_another_twice_an_hour(
     scene.dials = []
     for _ in range(7):
         scene.run(limits.LASTING_S / 8)
-        scene.lose(next(each for each in useful if each in scene.links))
+        scene.lose(next(number for number in useful if number in scene.links))
     assert len(set(scene.dials) - set(useful)) == 2
 
 
@@ -476,10 +476,10 @@ def test_a_link_that_is_reset_after_sleep_is_redialled_at_once() -> None:
 
 def test_friends_take_turns_although_the_other_slots_were_asked_for() -> None:
     friends = range(1, 7)
-    asked = STRANGERS[:4]
-    scene = Scene(dict.fromkeys((*friends, *asked), (*friends, *FEEDS)), friends=friends)
-    scene.dispatch(*[events.AddressAdded(address(each)) for each in asked])
+    requested = STRANGERS[:4]
+    scene = Scene(dict.fromkeys((*friends, *requested), (*friends, *FEEDS)), friends=friends)
+    scene.dispatch(*[events.AddressAdded(address(number)) for number in requested])
     scene.offer(friends)
     scene.run(HOUR_S)
-    assert set(scene.dials) == {*friends, *asked}
+    assert set(scene.dials) == {*friends, *requested}
     assert len(scene.links) == 9

@@ -12,8 +12,8 @@ from lichen.gossip.exchange.replication import BLOCK, FOLLOW, Changes, Replicati
 
 
 def add_contacts(probe: Any, *contacts: Contact, sender: ConnectionId | None = None) -> list[Any]:
-    found: list[Any] = probe.dispatch(events.Ingested(sender, 0, (), contacts=contacts))
-    return found
+    emitted: list[Any] = probe.dispatch(events.Ingested(sender, 0, (), contacts=contacts))
+    return emitted
 
 
 def receivers(probe: Any) -> set[ConnectionId]:

@@ -32,11 +32,11 @@ def test_a_peer_that_fails_its_probe_is_closed_and_redialled(
     probe.dispatch(occasion)
     probe.answer_probe(alive)
     assert not probe.of(effects.Close, probe.wait(TEST_S_MAX - 1.0))
-    found = probe.wait(1.0)
-    assert [(each.connection, each.reason) for each in probe.of(effects.Close, found)] == [
+    emitted = probe.wait(1.0)
+    assert [(close.connection, close.reason) for close in probe.of(effects.Close, emitted)] == [
         (dead, "no-answer")
     ]
-    assert [each.address for each in probe.of(effects.Dial, found)] == ["lab:5"]
+    assert [dial.address for dial in probe.of(effects.Dial, emitted)] == ["lab:5"]
     assert not probe.of(effects.Close, probe.wait(100.0)), "the other one is in no doubt"
 
 
@@ -100,14 +100,16 @@ def test_being_offline_is_no_failure_of_a_peer(make_probe: Any) -> None:
     probe.dispatch(events.AddressAdded(address(5)))
     probe.dispatch(events.DialFailed("lab:5", "connection-refused"))
     probe.dispatch(events.NetworkChanged(is_online=False))
-    told = []
+    notices = []
     for _ in range(10):
         while not probe.of(effects.Dial):
             probe.dispatch(events.Woke(), after_s=1.0)
-        told += probe.of(effects.Notify, probe.dispatch(events.DialFailed("lab:5", "unknown-host")))
+        notices += probe.of(
+            effects.Notify, probe.dispatch(events.DialFailed("lab:5", "unknown-host"))
+        )
     (known,) = probe.node.snapshot().addresses
     assert known.failures == 1
-    assert len(told) == 1, "people hear of it once"
+    assert len(notices) == 1, "people hear of it once"
     assert known.next_at is not None
     assert known.next_at > probe.now + 10.0, "nor is the battery emptied"
     probe.dispatch(events.NetworkChanged(is_online=True))
@@ -137,11 +139,11 @@ def test_a_dial_restarts_after_a_change_of_network(make_probe: Any) -> None:
 def test_a_dial_that_the_user_asks_for_starts_at_once(make_probe: Any) -> None:
     probe = make_probe()
     book = tuple(address(number) for number in range(1, 101))
-    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
-    assert len(probe.of(effects.Dial, found)) == 8
-    for asked in (address(200), address(99), address(1), address(1, place="b")):
-        probe.dispatch(events.AddressAdded(asked))
-        assert asked.address in [dial.address for dial in probe.of(effects.Dial)]
+    emitted = probe.dispatch(events.Started((), book, 1, is_guarded=False))
+    assert len(probe.of(effects.Dial, emitted)) == 8
+    for entry in (address(200), address(99), address(1), address(1, place="b")):
+        probe.dispatch(events.AddressAdded(entry))
+        assert entry.address in [dial.address for dial in probe.of(effects.Dial)]
     probe.dispatch(events.DialFailed("lab:200", "no"))
     assert not probe.of(effects.Dial), "the others have no more room than before"
 
@@ -149,18 +151,18 @@ def test_a_dial_that_the_user_asks_for_starts_at_once(make_probe: Any) -> None:
 def test_peers_that_answered_last_time_are_dialled_first(make_probe: Any) -> None:
     probe = make_probe(follows=0)
     dead = [Address(f"lab:{n}", lab_feed_id(n), failures=7) for n in range(1, 101)]
-    found = probe.dispatch(events.Started((), (*dead, address(200)), 1, is_guarded=False))
-    assert probe.of(effects.Dial, found)[0].address == "lab:200"
+    emitted = probe.dispatch(events.Started((), (*dead, address(200)), 1, is_guarded=False))
+    assert probe.of(effects.Dial, emitted)[0].address == "lab:200"
 
 
 def test_a_silent_address_does_not_hold_up_the_next_one_of_its_peer(make_probe: Any) -> None:
     probe = make_probe()
     book = (address(5, place="a"), address(5, place="b"), address(5, place="c"))
-    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
-    assert [dial.address for dial in probe.of(effects.Dial, found)] == ["lab:5a"]
+    emitted = probe.dispatch(events.Started((), book, 1, is_guarded=False))
+    assert [dial.address for dial in probe.of(effects.Dial, emitted)] == ["lab:5a"]
     assert [dial.address for dial in probe.of(effects.Dial, probe.wait(1.0))] == ["lab:5b"]
     probe.dispatch(events.Connected(events.ConnectionId(1), probe.ids[5], True, "lab:5b", {}))
-    assert not any(each.is_dialling for each in probe.node.snapshot().addresses)
+    assert not any(entry.is_dialling for entry in probe.node.snapshot().addresses)
 
 
 def test_pings_carry_the_time_of_a_clock_that_was_set(make_probe: Any) -> None:

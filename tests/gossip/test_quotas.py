@@ -19,8 +19,10 @@ def test_a_feed_pauses_at_its_quota(make_probe: Any, is_total: bool) -> None:
     probe = make_probe()
     messages = [probe.message(9, sequence) for sequence in range(1, 9)]
     quota = 3 * len(messages[0])
-    kept = FeedsSought("a", {FAR: inf}, quota) if is_total else FeedsSought("a", {FAR: quota}, inf)
-    probe.dispatch(kept)
+    sought = (
+        FeedsSought("a", {FAR: inf}, quota) if is_total else FeedsSought("a", {FAR: quota}, inf)
+    )
+    probe.dispatch(sought)
     connection = probe.connect_ebt(1, {9: 16})
     probe.give(connection, *messages)
     assert probe.notes()[9] % 2 == 1
@@ -28,10 +30,10 @@ def test_a_feed_pauses_at_its_quota(make_probe: Any, is_total: bool) -> None:
     assert (probe.log.received(FAR), probe.node.snapshot().feeds_forked) == (3, 0)
     probe.connect_ebt(2, {9: 0})
     assert probe.runs() == [(9, 1, 3)]
-    probe.dispatch(kept)
+    probe.dispatch(sought)
     assert probe.notes() == {9: 6}
     probe.give(connection, *messages[3:])
-    probe.dispatch(kept)  # the holder has not seen what waits for the store
+    probe.dispatch(sought)  # the holder has not seen what waits for the store
     assert probe.notes() == {}
 
 
@@ -40,7 +42,7 @@ def test_a_history_stream_pauses_too(make_probe: Any) -> None:
     probe.dispatch(FeedsSought("a", {FAR: 1}, inf))
     connection = probe.connect(1)
     probe.end(connection, 1, missing_method(("ebt", "replicate")))
-    (call,) = (each.call for each in probe.opened() if FAR.encode() in each.args)
+    (call,) = (request.call for request in probe.opened() if FAR.encode() in request.args)
     probe.give(connection, probe.message(9, 1), probe.message(9, 2), call=call)
     assert (probe.errors(), probe.opened()) == ([None], [])
     probe.ingest()

@@ -26,11 +26,11 @@ def meet(core: Any, notes: dict[int, int], saved: int = 0) -> Any:
 
 def questions(core: Any) -> list[Any]:
     calls = core.commands(OpenCall, core.everything)
-    return [each for each in calls if each.name == ("createHistoryStream",)]
+    return [call for call in calls if call.name == ("createHistoryStream",)]
 
 
 def receipts(core: Any) -> list[int]:
-    return [each.sequence for each in core.of(effects.SaveReceipt, core.everything)]
+    return [receipt.sequence for receipt in core.of(effects.SaveReceipt, core.everything)]
 
 
 def has(sequence: int) -> dict[int, int]:
@@ -47,7 +47,7 @@ def answer(core: Any, connection: Any, sequence: int, **options: Any) -> None:
 
 
 def asked(core: Any) -> list[int]:
-    return [orjson.loads(each.args)[0]["seq"] for each in questions(core)]
+    return [orjson.loads(call.args)[0]["seq"] for call in questions(core)]
 
 
 @pytest.mark.parametrize(

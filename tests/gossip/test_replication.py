@@ -22,7 +22,7 @@ contacts = st.lists(
         sequence=st.integers(1, 6),
     ),
     max_size=40,
-    unique_by=lambda each: (each.source, each.sequence),
+    unique_by=lambda edge: (edge.source, edge.sequence),
 )
 
 
@@ -32,12 +32,12 @@ def test_any_order_and_repetition_gives_the_same_graph(
 ) -> None:
     first = FollowGraph()
     second = FollowGraph()
-    for each in edges:
-        first.add(each)
+    for edge in edges:
+        first.add(edge)
     shuffled = edges + rng.choices(edges, k=5) if edges else []
     rng.shuffle(shuffled)
-    for each in shuffled:
-        second.add(each)
+    for edge in shuffled:
+        second.add(edge)
     assert [first.edges(name) for name in NAMES] == [second.edges(name) for name in NAMES]
     assert first.distances(NAMES[0], 3) == second.distances(NAMES[0], 3)
 
@@ -50,8 +50,8 @@ def test_step_by_step_equals_all_at_once(edges: list[Contact], hops_max: int, pa
     stepwise.update()
     carried: dict[FeedId, None] = {NAMES[0]: None}
     blocked: set[tuple[FeedId, FeedId]] = set()
-    for number, each in enumerate(edges):
-        stepwise.add(each)
+    for number, edge in enumerate(edges):
+        stepwise.add(edge)
         if number % pace == 0 or number == len(edges) - 1:
             changes = stepwise.update()
             for feed in changes.removed:
@@ -61,8 +61,8 @@ def test_step_by_step_equals_all_at_once(edges: list[Contact], hops_max: int, pa
             blocked -= set(changes.allowed)
     whole = Replication(NAMES[0])
     whole.set_hops_max(hops_max)
-    for each in edges:
-        whole.add(each)
+    for edge in edges:
+        whole.add(edge)
     whole.update()
     assert stepwise.hops == whole.hops
     assert set(stepwise.wanted) == set(whole.wanted) == set(carried)

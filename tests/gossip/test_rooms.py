@@ -127,8 +127,8 @@ def contact(probe: Any, author: int, target: int, value: int, sequence: int = 9)
 
 
 def calls_after(probe: Any, event: events.Event) -> list[str]:
-    found = probe.dispatch(event) + probe.wait(EBT_ANSWER_S_MAX + 2)
-    return [call.name[0] for call in probe.opened(found) if call.name != ("whoami",)]
+    emitted = probe.dispatch(event) + probe.wait(EBT_ANSWER_S_MAX + 2)
+    return [call.name[0] for call in probe.opened(emitted) if call.name != ("whoami",)]
 
 
 @pytest.mark.parametrize("is_client", [True, False])
@@ -159,11 +159,11 @@ def test_a_room_that_replicates_keeps_its_session_until_blocked(
     probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]')
     probe.say(connection, {probe.ids[ROOM]: 0, probe.own: 1}, call=-1)
     for sequence, (value, note) in enumerate([(1, 0), (-2, -1), (1, 0)], 9):
-        found = probe.dispatch(contact(probe, 0, ROOM, value, sequence)) + probe.wait(2)
-        assert probe.notes(found, call=-1) == {ROOM: note}
-        assert not probe.opened(found)
-    found = probe.dispatch(contact(probe, 0, ROOM, -1, 20)) + probe.wait(2)
-    assert probe.closed(found) == ["blocked"]
+        emitted = probe.dispatch(contact(probe, 0, ROOM, value, sequence)) + probe.wait(2)
+        assert probe.notes(emitted, call=-1) == {ROOM: note}
+        assert not probe.opened(emitted)
+    emitted = probe.dispatch(contact(probe, 0, ROOM, -1, 20)) + probe.wait(2)
+    assert probe.closed(emitted) == ["blocked"]
 
 
 def is_let_in(visit: Visit, number: int, origin: str = "", connection: int = 0) -> bool:
@@ -184,14 +184,14 @@ def test_an_origin_is_checked_if_the_room_names_one(visit: Visit) -> None:
 
 
 def test_handshakes_without_an_origin_are_limited(visit: Visit) -> None:
-    assert all(is_let_in(visit, 1 + each) for each in range(UNNAMED_HANDSHAKES_MAX))
+    assert all(is_let_in(visit, 1 + number) for number in range(UNNAMED_HANDSHAKES_MAX))
     assert not is_let_in(visit, 100)
     visit.probe.dispatch(events.CallDropped(visit.connection, -1))
     friend = visit.probe.ids[1]
     connection = events.ConnectionId(9)
     address = tunnel_address(visit.room, friend)
     visit.probe.dispatch(events.Connected(connection, friend, False, address, {}))
-    assert [is_let_in(visit, each) for each in (101, 102, 103)] == [True, True, False]
+    assert [is_let_in(visit, number) for number in (101, 102, 103)] == [True, True, False]
 
 
 @pytest.mark.parametrize(

@@ -12,10 +12,10 @@ from lichen.lab.world.world import World
 from lichen.wire.events import OpenCall
 
 
-def probed(probe: Any, found: list[Any]) -> list[int]:
-    sent = probe.of(effects.Send, found)
-    calls = [each for each in sent if isinstance(each.command, OpenCall)]
-    return [each.connection for each in calls if each.command.name == ("whoami",)]
+def probed(probe: Any, emitted: list[Any]) -> list[int]:
+    sent = probe.of(effects.Send, emitted)
+    calls = [send for send in sent if isinstance(send.command, OpenCall)]
+    return [send.connection for send in calls if send.command.name == ("whoami",)]
 
 
 def test_quiet_links_are_probed_one_at_a_time_and_in_turn(make_probe: Any) -> None:
@@ -39,7 +39,7 @@ def test_one_unanswered_probe_has_all_links_probed(make_probe: Any) -> None:
     assert probed(probe, probe.wait(limits.SILENT_S + 1)) == [alive, caller]
     probe.answer_probe(alive)
     closed = probe.of(effects.Close, probe.wait(limits.PATIENCE_S + limits.TEST_S_MAX + 1))
-    assert [each.connection for each in closed] == [dead, caller]
+    assert [close.connection for close in closed] == [dead, caller]
 
 
 @pytest.mark.parametrize("is_answered", [False, True])
@@ -89,7 +89,7 @@ def test_a_lost_peer_that_the_user_gave_up_is_not_redialled(make_probe: Any, eve
 def friends(seed: int, size: int) -> tuple[World, list[LabPeer]]:
     """Return friends of the first peer, which alone knows addresses."""
     others = range(1, size)
-    world = populate(seed, {0: others, **{each: [0] for each in others}}, [None] * size)
+    world = populate(seed, {0: others, **{number: [0] for number in others}}, [None] * size)
     offer_shuffled(world.peers[0], world.peers[1:])
     for peer in world.peers:
         peer.start()

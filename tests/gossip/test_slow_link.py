@@ -39,10 +39,10 @@ class End:
         self.wire.report_arriving()
 
     def receive(self, data: bytes) -> None:
-        found = self.wire.receive_data(data)
-        for event in found:
+        wire_events = self.wire.receive_data(data)
+        for event in wire_events:
             if isinstance(event, Identified):
-                found += [] if self.is_client else self.wire.accept()
+                wire_events += [] if self.is_client else self.wire.accept()
             elif isinstance(event, Ready):
                 self.probe.connect(1, is_client=self.is_client)
             else:
@@ -73,20 +73,22 @@ class End:
 
 
 def asks_by_history(probe: Any) -> bool:
-    return any(each.name == HISTORY for each in probe.commands(OpenCall, probe.everything))
+    return any(call.name == HISTORY for call in probe.commands(OpenCall, probe.everything))
 
 
 def sync(make_probe: Any, bytes_per_s: int, *, client_is_ahead: bool) -> int:
     """Return the bytes of a first session between peers that differ by a few messages."""
-    client, server = (End(make_probe(follows=FEEDS), is_client=each) for each in (True, False))
+    client, server = (
+        End(make_probe(follows=FEEDS), is_client=is_client) for is_client in (True, False)
+    )
     ahead, behind = (client, server) if client_is_ahead else (server, client)
     for feed in range(1, FEEDS + 1):
         ahead.probe.hold(feed, 2 if feed % 40 == 0 else 1)
         behind.probe.hold(feed, 1)
     for _ in range(290):
-        for one, other in ((client, server), (server, client)):
-            one.probe.wait(1.0)
-            other.receive(one.send(bytes_per_s))
+        for sender, receiver in ((client, server), (server, client)):
+            sender.probe.wait(1.0)
+            receiver.receive(sender.send(bytes_per_s))
     assert behind.probe.log.feeds == ahead.probe.log.feeds
     assert not asks_by_history(client.probe)
     assert not asks_by_history(server.probe)

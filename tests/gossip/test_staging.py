@@ -22,20 +22,20 @@ def address(number: int, host: str = "192.168.1.7", port: int = 8008) -> str:
 
 
 def seen(
-    number: int, *, verified: bool = True, mutual: bool = False, **place: Any
+    number: int, *, verified: bool = True, mutual: bool = False, **endpoint: Any
 ) -> events.PeerSeen:
-    return events.PeerSeen(address(number, **place), lab_feed_id(number), verified, mutual)
+    return events.PeerSeen(address(number, **endpoint), lab_feed_id(number), verified, mutual)
 
 
 def staged(probe: Any) -> list[FeedId]:
-    return [each.peer for each in probe.node.snapshot().staged]
+    return [staged.peer for staged in probe.node.snapshot().staged]
 
 
-def topics(probe: Any, found: list[Any] | None = None) -> list[tuple[str, FeedId | None]]:
+def topics(probe: Any, emitted: list[Any] | None = None) -> list[tuple[str, FeedId | None]]:
     return [
-        (each.topic, each.peer)
-        for each in probe.of(effects.Notify, found)
-        if each.topic.startswith("nearby")
+        (notice.topic, notice.peer)
+        for notice in probe.of(effects.Notify, emitted)
+        if notice.topic.startswith("nearby")
     ]
 
 
@@ -47,9 +47,9 @@ def test_a_stranger_is_shown_and_not_dialled(make_probe: Any) -> None:
     probe.dispatch(seen(STRANGER), after_s=2.0)
     assert topics(probe) == [], "they are news once"
     assert probe.of(effects.Dial, probe.everything + probe.wait(5.0)) == []
-    (shown,) = probe.node.snapshot().staged
-    assert (shown.address, shown.is_verified) == (address(STRANGER), True)
-    assert shown.seen_at == probe.now - 5.0
+    (stranger,) = probe.node.snapshot().staged
+    assert (stranger.address, stranger.is_verified) == (address(STRANGER), True)
+    assert stranger.seen_at == probe.now - 5.0
 
 
 def test_an_unseen_peer_expires(make_probe: Any) -> None:
@@ -77,7 +77,7 @@ def test_a_followed_peer_is_dialled_and_not_saved(make_probe: Any) -> None:
     probe.dispatch(seen(FRIEND))
     assert probe.of(effects.Dial) == [effects.Dial(address(FRIEND), probe.ids[FRIEND])]
     assert probe.of(effects.SaveAddress, probe.everything) == []
-    assert [each.source for each in probe.node.snapshot().addresses] == ["lan"]
+    assert [entry.source for entry in probe.node.snapshot().addresses] == ["lan"]
 
 
 def test_every_part_of_an_announced_address_counts(make_probe: Any) -> None:
@@ -91,13 +91,13 @@ def test_every_part_of_an_announced_address_counts(make_probe: Any) -> None:
 
 def test_asking_for_a_nearby_peer_dials_all_its_addresses(make_probe: Any) -> None:
     probe = make_probe()
-    places = [address(STRANGER, host=host) for host in ("10.0.0.1", "10.0.0.2")]
-    for place in places:
-        probe.dispatch(events.PeerSeen(place, probe.ids[STRANGER], is_verified=True))
-    probe.dispatch(events.AddressAdded(Address(places[1], probe.ids[STRANGER])))
-    assert [dial.address for dial in probe.of(effects.Dial)] == [places[1]]
-    probe.dispatch(events.DialFailed(places[1], "connection-refused"))
-    assert [dial.address for dial in probe.of(effects.Dial)] == [places[0]]
+    nearby_addresses = [address(STRANGER, host=host) for host in ("10.0.0.1", "10.0.0.2")]
+    for nearby_address in nearby_addresses:
+        probe.dispatch(events.PeerSeen(nearby_address, probe.ids[STRANGER], is_verified=True))
+    probe.dispatch(events.AddressAdded(Address(nearby_addresses[1], probe.ids[STRANGER])))
+    assert [dial.address for dial in probe.of(effects.Dial)] == [nearby_addresses[1]]
+    probe.dispatch(events.DialFailed(nearby_addresses[1], "connection-refused"))
+    assert [dial.address for dial in probe.of(effects.Dial)] == [nearby_addresses[0]]
 
 
 FRIENDS_FOLLOW = Contact(lab_feed_id(FRIEND), lab_feed_id(STRANGER), 1, 1)
@@ -119,7 +119,7 @@ def test_the_plain_twin_of_a_signed_announcement_changes_nothing(make_probe: Any
     probe.dispatch(seen(STRANGER, mutual=True))
     probe.dispatch(events.DialFailed(address(STRANGER), "connection-refused"))
     probe.dispatch(seen(STRANGER, verified=False, mutual=True))
-    assert [each.failures for each in probe.node.snapshot().addresses] == [1]
+    assert [entry.failures for entry in probe.node.snapshot().addresses] == [1]
 
 
 @pytest.mark.parametrize("verified", [True, False])
@@ -189,7 +189,7 @@ def test_a_peer_is_listed_only_while_it_is_not_connected(make_probe: Any) -> Non
     probe.dispatch(seen(STRANGER))
     assert topics(probe) == []
     assert staged(probe) == []
-    assert [each.source for each in probe.node.snapshot().peers] == ["called-us"]
+    assert [peer.source for peer in probe.node.snapshot().peers] == ["called-us"]
     probe.dispatch(events.Disconnected(connection, "closed-by-peer"))
     assert staged(probe) == [probe.ids[STRANGER]]
 
@@ -197,13 +197,13 @@ def test_a_peer_is_listed_only_while_it_is_not_connected(make_probe: Any) -> Non
 def test_only_the_user_gives_consent_to_dial(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(STRANGER))
-    asked = events.Address(address(STRANGER), probe.ids[STRANGER])
-    probe.dispatch(events.AddressAdded(asked))
+    entry = events.Address(address(STRANGER), probe.ids[STRANGER])
+    probe.dispatch(events.AddressAdded(entry))
     assert len(probe.of(effects.Dial)) == 1
-    assert [each.source for each in probe.of(effects.SaveAddress)] == ["lan"]
+    assert [save.source for save in probe.of(effects.SaveAddress)] == ["lan"]
     connected = events.Connected(1, probe.ids[STRANGER], True, address(STRANGER), {})
     probe.dispatch(connected)
-    assert [each.source for each in probe.node.snapshot().peers] == ["lan"]
+    assert [peer.source for peer in probe.node.snapshot().peers] == ["lan"]
 
 
 def test_own_blocked_and_early_announcements_are_ignored(make_probe: Any) -> None:
@@ -235,11 +235,11 @@ def test_a_dismissed_peer_is_not_dialled_until_asked_for(make_probe: Any) -> Non
     probe.dispatch(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
     probe.dispatch(events.PeerDismissed(probe.ids[FRIEND]))
     assert probe.closed() == ["dismissed"]
-    found = []
+    emitted = []
     for _ in range(50):
-        found += probe.dispatch(seen(FRIEND), after_s=2.0)
-    assert probe.of(effects.Dial, found) == []
-    assert [each.next_at for each in probe.node.snapshot().addresses] == [None]
+        emitted += probe.dispatch(seen(FRIEND), after_s=2.0)
+    assert probe.of(effects.Dial, emitted) == []
+    assert [entry.next_at for entry in probe.node.snapshot().addresses] == [None]
     probe.dispatch(events.AddressAdded(events.Address(address(FRIEND), probe.ids[FRIEND])))
     assert len(probe.of(effects.Dial)) == 1
 
@@ -282,14 +282,14 @@ def test_what_the_peer_signed_comes_before_what_others_say(make_probe: Any) -> N
     probe.dispatch(seen(STRANGER, host="10.0.0.1"))
     for last in range(2, 60):
         probe.dispatch(seen(STRANGER, host=f"10.0.0.{last}", verified=False), after_s=0.1)
-    (shown,) = probe.node.snapshot().staged
-    assert (shown.address, shown.is_verified) == (address(STRANGER, host="10.0.0.1"), True)
+    (staged,) = probe.node.snapshot().staged
+    assert (staged.address, staged.is_verified) == (address(STRANGER, host="10.0.0.1"), True)
     staging = probe.node._lifecycle.nearby.staging
-    hosts = [each.split(":")[1] for each in staging._peers[probe.ids[STRANGER]]]
+    hosts = [nearby_address.split(":")[1] for nearby_address in staging._peers[probe.ids[STRANGER]]]
     assert hosts == [f"10.0.0.{last}" for last in range(1, STAGED_ADDRESSES_MAX + 1)]
     for last in range(60, 64):
         probe.dispatch(seen(STRANGER, host=f"10.0.0.{last}"), after_s=0.1)
-    hosts = [each.split(":")[1] for each in staging._peers[probe.ids[STRANGER]]]
+    hosts = [nearby_address.split(":")[1] for nearby_address in staging._peers[probe.ids[STRANGER]]]
     assert hosts == [f"10.0.0.{last}" for last in range(60, 64)]
 
 
@@ -367,12 +367,12 @@ def test_messages_behind_counts_what_peers_claim_and_we_lack(make_probe: Any) ->
 def test_an_announcement_reveals_no_private_circle(make_probe: Any, is_public: bool) -> None:
     probe = make_probe()
     probe.dispatch(events.FellowsChanged({probe.ids[STRANGER]: is_public}))
-    found = probe.dispatch(seen(STRANGER)) + probe.wait(5.0)
-    assert bool(probe.of(effects.Dial, found)) == is_public
+    emitted = probe.dispatch(seen(STRANGER)) + probe.wait(5.0)
+    assert bool(probe.of(effects.Dial, emitted)) == is_public
 
 
-def heard(number: int, lasts_s: float = 60.0, **place: Any) -> events.FellowHeard:
-    return events.FellowHeard(address(number, **place), lab_feed_id(number), lasts_s)
+def heard(number: int, lasts_s: float = 60.0, **endpoint: Any) -> events.FellowHeard:
+    return events.FellowHeard(address(number, **endpoint), lab_feed_id(number), lasts_s)
 
 
 def test_an_answer_to_a_beep_is_dialled_and_not_saved(make_probe: Any) -> None:

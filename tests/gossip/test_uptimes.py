@@ -19,12 +19,12 @@ DAY_S = 86_400
 
 def tell(probe: Any, connection: int, args: bytes = ARGS) -> None:
     probe.call(connection, *UPTIME, args=args, kind=CallKind.ASYNC)
-    assert [each.body for each in probe.commands(Answer)] == [b"true"]
+    assert [answer.body for answer in probe.commands(Answer)] == [b"true"]
 
 
 def told(probe: Any) -> list[int]:
-    calls = (each for each in probe.of(effects.Send) if isinstance(each.command, OpenCall))
-    return [each.connection for each in calls if each.command.name == UPTIME]
+    calls = (send for send in probe.of(effects.Send) if isinstance(send.command, OpenCall))
+    return [send.connection for send in calls if send.command.name == UPTIME]
 
 
 def saved(probe: Any) -> list[effects.SaveUptime]:
@@ -39,7 +39,7 @@ def test_it_is_the_first_call_and_a_refusal_is_no_error(make_probe: Any) -> None
     first = probe.opened()[0]
     assert (first.name, first.args) == (UPTIME, ARGS)
     probe.end(connection, first.call, "no async:lichen,uptime")
-    assert [each.last_error for each in probe.node.snapshot().peers] == [None]
+    assert [peer.last_error for peer in probe.node.snapshot().peers] == [None]
 
 
 def test_only_fellows_and_members_contacts_are_told(make_probe: Any) -> None:
@@ -72,7 +72,7 @@ def test_of_a_burst_the_first_and_the_last_are_saved(make_probe: Any) -> None:
     for second in range(1, 10):
         tell(probe, connection, b'[{"absences":[],"until":%d000}]' % second)
     probe.wait(PAUSE_S + 1)
-    assert [each.uptime.until_s for each in saved(probe)] == [1, 9]
+    assert [save.uptime.until_s for save in saved(probe)] == [1, 9]
 
 
 def test_malformed_calls_are_ignored(make_probe: Any) -> None:

@@ -90,14 +90,17 @@ def build(case: dict[str, Any]) -> tuple[RecordingWorld, dict[str, LabPeer]]:
     for name, peer in case["peers"].items():
         contacts = [Contact(ids[name], feeds[feed], 1, 1) for feed in peer["follows"]]
         contacts += [Contact(feeds[a], ids[b], -1, 1) for a, b in peer["blocks"]]
-        made = world.add_peer(hops_max=1, own=ids[name], contacts=tuple(contacts))
+        lab_peer = world.add_peer(hops_max=1, own=ids[name], contacts=tuple(contacts))
         for feed, sequence in peer["has"].items():
-            made.log.feeds[feeds[feed]] = [
-                encode_message(feeds[feed], each, {"type": "x"}) for each in range(1, sequence + 1)
+            lab_peer.log.feeds[feeds[feed]] = [
+                encode_message(feeds[feed], number, {"type": "x"})
+                for number in range(1, sequence + 1)
             ]
         for other, clock in peer["saved_clocks"].items():
-            made.saved_clocks[FeedId(other)] = {FeedId(feed): each for feed, each in clock.items()}
-        peers[name] = made
+            lab_peer.saved_clocks[FeedId(other)] = {
+                FeedId(feed): note for feed, note in clock.items()
+            }
+        peers[name] = lab_peer
     return world, peers
 
 
@@ -137,10 +140,10 @@ def test_session_ends_with_the_same_messages(load_cases: Cases, name: str) -> No
 
 def javascript_trace(case: dict[str, Any], world: RecordingWorld) -> dict[str, list[Any]]:
     sent: dict[str, list[Any]] = {}
-    for each in case["trace"]:
-        if "data" in each:
-            line = sent.setdefault(f"{each['from']} > {each['to']}", [])
-            line += world.read(orjson.dumps(each["data"]))
+    for step in case["trace"]:
+        if "data" in step:
+            line = sent.setdefault(f"{step['from']} > {step['to']}", [])
+            line += world.read(orjson.dumps(step["data"]))
     return sent
 
 
@@ -156,5 +159,5 @@ def test_session_sends_the_same(load_cases: Cases, name: str) -> None:
     expected = javascript_trace(case, world)
     for line in expected.values():
         line.sort()
-    ours = {line: sorted(each) for line, each in world.sent.items() if each}
-    assert ours == {line: each for line, each in expected.items() if each}
+    ours = {line: sorted(messages) for line, messages in world.sent.items() if messages}
+    assert ours == {line: messages for line, messages in expected.items() if messages}

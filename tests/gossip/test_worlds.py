@@ -241,7 +241,9 @@ def test_a_million_feeds_leave_other_peers_alone() -> None:
     world.run(10.0)
     assert all_equal(peers)
     (session,) = [
-        each for each in peers[0].node._state.ebt.sessions.values() if each.peer == flood.id
+        session
+        for session in peers[0].node._state.ebt.sessions.values()
+        if session.peer == flood.id
     ]
     assert len(session.declined) <= 5_000
     assert len(session.claims) <= 2

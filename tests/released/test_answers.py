@@ -28,9 +28,9 @@ def chosen(release: Release, names_of: Callable[[Release], list[str]]) -> list[s
     if release not in since("b76538dc"):
         return names
     earlier = {*names_of(RELEASES[RELEASES.index(release) - 1])}
-    repeated = [each for each in names if each in earlier]
+    repeated = [name for name in names if name in earlier]
     left_out = {*repeated} - {*sliced(repeated, PARTS)}
-    return [each for each in names if each not in left_out]
+    return [name for name in names if name not in left_out]
 
 
 def writing_groups(release: Release) -> list[str]:
@@ -41,15 +41,15 @@ def story_names(release: Release) -> list[str]:
     return [*release.load("stories")]
 
 
-WRITING = [(each, group) for each in RELEASES for group in chosen(each, writing_groups)]
-PLAYED = [(each, name) for each in since("d883760c") for name in chosen(each, story_names)]
+WRITING = [(release, group) for release in RELEASES for group in chosen(release, writing_groups)]
+PLAYED = [(release, name) for release in since("d883760c") for name in chosen(release, story_names)]
 
 
 def compare(release: Release, answers: Iterable[tuple[list[Any], Any, Any]]) -> None:
     """Take each question with the saved and the present answer, and fail with the differences."""
     broken = []
-    for question, saved, found in answers:
-        lines = (f"{release.label(question)} -> {line}" for line in differences(saved, found))
+    for question, saved, actual in answers:
+        lines = (f"{release.label(question)} -> {line}" for line in differences(saved, actual))
         broken += unexplained(release, lines)[:LINES_MAX]
     if broken:
         pytest.fail("\n".join(broken), pytrace=False)
@@ -57,7 +57,7 @@ def compare(release: Release, answers: Iterable[tuple[list[Any], Any, Any]]) -> 
 
 def check(release: Release, peer: Peer, group: str) -> None:
     pairs = release.load("answers")[group]
-    compare(release, ((each, saved, peer.answer(group, each)) for each, saved in pairs))
+    compare(release, ((question, saved, peer.answer(group, question)) for question, saved in pairs))
 
 
 @pytest.fixture(scope="module")
@@ -71,12 +71,15 @@ def test_reading_methods(release: Release, peer: Peer) -> None:
 
 @pytest.mark.parametrize("group", ["pages", "read commands"])
 def test_reading(release: Release, peer: Peer, group: str) -> None:
-    def labels_of(each: Release) -> list[str]:
-        return [each.label(question) for question, _ in each.load("answers")[group]]
+    def labels_of(labelled_release: Release) -> list[str]:
+        return [
+            labelled_release.label(question)
+            for question, _ in labelled_release.load("answers")[group]
+        ]
 
     labels = {*chosen(release, labels_of)}
     pairs = [pair for pair in release.load("answers")[group] if release.label(pair[0]) in labels]
-    compare(release, ((each, saved, peer.answer(group, each)) for each, saved in pairs))
+    compare(release, ((question, saved, peer.answer(group, question)) for question, saved in pairs))
 
 
 def test_methods_and_routes_exist(release: Release, peer: Peer) -> None:
@@ -114,7 +117,7 @@ def test_a_story(release: Release, machine: Machine, name: str) -> None:
     transcript = Transcript(machine, release.ids)
     saved = release.load("stories")[name]
     STORIES[name](transcript)
-    compare(release, (([each], saved[each], transcript.answers.get(each)) for each in saved))
+    compare(release, (([label], saved[label], transcript.answers.get(label)) for label in saved))
 
 
 @pytest.mark.parametrize(

@@ -20,12 +20,12 @@ def test_the_release_counts_the_same_balances(tmp_path: Path) -> None:
         mal = street.add("mal", Release("a7f43747"))
         lane = ana.call(circles.Create("Lane", private=True, people=[bea.id, mal.id])).id
         street.sync()
-        for each in (bea, mal):
-            each.client.call("groups.acceptCircle", {"circle": "Lane"})
+        for member in (bea, mal):
+            member.client.call("groups.acceptCircle", {"circle": "Lane"})
         until(lambda: ana.call(circles.GetCircle(lane)).member_count == 3)
         split = ana.call(SplitBill("86 EUR", "Dinner", lane))
         account: Any = split.account
-        shares: Any = {each.person: each.entry for each in split.shares}
+        shares: Any = {share.person: share.entry for share in split.shares}
         street.sync()
 
         def statement(peer: Neighbour) -> Any:
@@ -52,5 +52,5 @@ def test_the_release_counts_the_same_balances(tmp_path: Path) -> None:
 
         street.update(mal)
         all_count("28.66", "0", "-28.66")
-        bills = [each["bill"] for each in statement(mal)["entries"] if each["bill"]]
+        bills = [entry["bill"] for entry in statement(mal)["entries"] if entry["bill"]]
         assert bills == [{"id": split.id, "total": "86", "shares": 3}] * 2

@@ -17,8 +17,10 @@ def test_a_release_keeps_the_old_base(release: Release, tmp_path: Path) -> None:
         street = Street(machine)
         ana = street.add("ana")
         mal = street.add("mal", release)
-        for one, other in ((ana, mal), (mal, ana)):
-            one.client.call("publish", {"type": "contact", "contact": other.id, "following": True})
+        for follower, followed in ((ana, mal), (mal, ana)):
+            follower.client.call(
+                "publish", {"type": "contact", "contact": followed.id, "following": True}
+            )
 
         def git(*arguments: str) -> None:
             machine.git("ana", "work", *arguments)

@@ -31,7 +31,7 @@ def test_both_keys_are_read_and_the_second_is_written(release: Release, machine:
     with machine.peer("anna") as anna:
         new = anna.call("groups.write", group | {"text": "After the update"})["message"]["key"]
         threads = anna.call("groups.threads", group)
-        texts = {each["root"]: each["messages"][0]["text"] for each in threads}
+        texts = {thread["root"]: thread["messages"][0]["text"] for thread in threads}
         for message, text, key in (
             (ids["before_change"], "Under the first key", "first"),
             (ids["after_change"], "Under the second key", "second"),

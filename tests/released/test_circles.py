@@ -40,11 +40,13 @@ def street(shared_street: Street) -> Iterator[Street]:
     yield shared_street
     peers = shared_street.peers
     for author in peers:
-        public = [each.content for each in author.client.feed(author.id) if not each.is_private]
+        public = [
+            message.content for message in author.client.feed(author.id) if not message.is_private
+        ]
         assert public == [
-            {"type": "contact", "contact": each.id, "following": True}
-            for each in peers
-            if each is not author
+            {"type": "contact", "contact": peer.id, "following": True}
+            for peer in peers
+            if peer is not author
         ]
 
 
@@ -66,12 +68,12 @@ def found_circle(steward: Neighbour, *members: Neighbour) -> str:
 
 
 def invite(steward: Neighbour, circle: str, *people: Neighbour) -> None:
-    steward.call(api.Invite(circle, [each.id for each in people]))
+    steward.call(api.Invite(circle, [person.id for person in people]))
     sync(steward, *people)
-    for each in people:
-        each.call(groups.AcceptInvitation(details(steward, circle).group))
-        each.call(api.Join(circle))
-    until(lambda: all(details(each, circle).role == "member" for each in people))
+    for person in people:
+        person.call(groups.AcceptInvitation(details(steward, circle).group))
+        person.call(api.Join(circle))
+    until(lambda: all(details(person, circle).role == "member" for person in people))
     sync(steward, *people)
 
 
@@ -80,12 +82,16 @@ def details(peer: Neighbour, circle: str) -> api.CircleDetails:
 
 
 def notes(peer: Neighbour, circle: str) -> dict[str, list[Any]]:
-    return {each.code: each.people for each in details(peer, circle).notes}
+    return {note.code: note.people for note in details(peer, circle).notes}
 
 
 def result(peer: Neighbour, key: str) -> tuple[str, str | None, list[int]]:
-    found = poll(peer, key)
-    return found.state, found.verdict and found.verdict.name, [each.total for each in found.options]
+    details = poll(peer, key)
+    return (
+        details.state,
+        details.verdict and details.verdict.name,
+        [option.total for option in details.options],
+    )
 
 
 def close(closer: Neighbour, key: str, readers: list[Neighbour]) -> None:
@@ -99,7 +105,7 @@ def post(peer: Neighbour, group: str, text: str) -> str:
 
 
 def threads(peer: Neighbour, group: str) -> set[str]:
-    return {each.root for each in peer.call(groups.ListThreads(group))}
+    return {thread.root for thread in peer.call(groups.ListThreads(group))}
 
 
 def ms(date: str) -> float:
@@ -112,11 +118,11 @@ def test_a_correction_leaves_the_original(people: list[Neighbour], circle: str) 
     ana.call(api.ChangePoll(key, title="Buy a bench"))
     sync(*people)
     assert poll(mal, key).title == "Buy a bnech"
-    for each in ben, mal:
-        answer(each, key, "agree")
+    for person in ben, mal:
+        answer(person, key, "agree")
     close(ana, key, people)
-    for each in people:
-        assert result(each, key) == ("checked", "passed", [2, 0, 0, 0])
+    for person in people:
+        assert result(person, key) == ("checked", "passed", [2, 0, 0, 0])
 
 
 def test_an_extension_is_checked_but_not_usable(people: list[Neighbour], circle: str) -> None:
@@ -128,8 +134,8 @@ def test_an_extension_is_checked_but_not_usable(people: list[Neighbour], circle:
     assert poll(mal, key).cannot_answer == "late"
     answer(ben, key, "Blue")
     close(ana, key, people)
-    for each in people:
-        assert result(each, key) == ("checked", "chosen", [0, 1])
+    for person in people:
+        assert result(person, key) == ("checked", "chosen", [0, 1])
 
 
 def test_a_withdrawn_question_stays_open_and_says_so(people: list[Neighbour], circle: str) -> None:
@@ -152,18 +158,18 @@ def test_a_date_is_added_and_the_chosen_one_becomes_a_gathering(
     sync(*people)
     answer(cy, key, SATURDAY, SUNDAY)
     close(ana, key, people)
-    for each in people:
-        assert result(each, key) == ("reported" if each is mal else "checked", "chosen", [2, 1])
-        seen = poll(each, key)
+    for person in people:
+        assert result(person, key) == ("reported" if person is mal else "checked", "chosen", [2, 1])
+        seen = poll(person, key)
         assert [seen.options[index].number for index in seen.verdict.choices] == [ms(SATURDAY)]
     assert poll(mal, first).verdict is None
 
     gathering = gatherings.Get(ana.call(gatherings.Create(poll=key)).id)
     sync(*people)
-    for each in people:
-        seen = each.call(gathering)
+    for person in people:
+        seen = person.call(gathering)
         assert (seen.start_ms, seen.attendees) == (ms(SATURDAY), [ana.id])
-        assert {*seen.said_yes} == (set() if each is mal else {ben.id, cy.id})
+        assert {*seen.said_yes} == (set() if person is mal else {ben.id, cy.id})
 
 
 def test_an_answer_to_the_replaced_question_counts(people: list[Neighbour], circle: str) -> None:
@@ -173,8 +179,12 @@ def test_an_answer_to_the_replaced_question_counts(people: list[Neighbour], circ
     sync(*people)
     answer(mal, first, SATURDAY)
     close(ana, key, people)
-    for each in people:
-        assert result(each, key) == ("reported" if each is mal else "checked", "chosen", [0, 0, 1])
+    for person in people:
+        assert result(person, key) == (
+            "reported" if person is mal else "checked",
+            "chosen",
+            [0, 0, 1],
+        )
 
 
 def test_of_a_date_with_an_end_the_start_is_shown(people: list[Neighbour], circle: str) -> None:
@@ -182,11 +192,11 @@ def test_of_a_date_with_an_end_the_start_is_shown(people: list[Neighbour], circl
     key = ask(ana, circle, "date", f"{SATURDAY}-12:00", SUNDAY)
     sync(*people)
     assert poll(ben, key).options[0].end_ms == ms("2026-06-20 12:00")
-    assert [each.number for each in poll(mal, key).options] == [ms(SATURDAY), ms(SUNDAY)]
+    assert [option.number for option in poll(mal, key).options] == [ms(SATURDAY), ms(SUNDAY)]
     answer(mal, key, SATURDAY)
     close(ana, key, people)
-    for each in people:
-        assert result(each, key) == ("checked", "chosen", [1, 0])
+    for person in people:
+        assert result(person, key) == ("checked", "chosen", [1, 0])
 
 
 @pytest.mark.parametrize("weeks", [1, 3])
@@ -204,8 +214,8 @@ def test_a_rota_is_a_sign_up_until_its_last_shift(
     sync(*people)
     answer(mal, key, 0)
     sync(*people)
-    for each in people:
-        assert result(each, key) == ("open", None, [1, 1] + [0, 0] * (weeks - 1))
+    for person in people:
+        assert result(person, key) == ("open", None, [1, 1] + [0, 0] * (weeks - 1))
 
 
 def test_a_pinned_notice_is_an_ordinary_message(people: list[Neighbour], circle: str) -> None:
@@ -227,19 +237,19 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
     group = details(ana, circle).group
     date = ask(dee, circle, "date", SATURDAY, SUNDAY)
     proposal = ask(ben, circle, "proposal")
-    shown = {circle, date, proposal, post(mal, group, "Before the removal")}
+    early_threads = {circle, date, proposal, post(mal, group, "Before the removal")}
 
     with street.apart(dee, mal):
         ana.call(api.RemoveForGood(circle, [mal.id]))
         answer(mal, date, SUNDAY)
         hidden = post(mal, group, "After the removal")
         close(dee, date, [dee, mal])
-    for each in ana, ben, dee, mal:
-        assert result(each, date) == ("checked", "chosen", [0, 1])
-    assert threads(ana, group) == threads(ben, group) == shown
+    for person in ana, ben, dee, mal:
+        assert result(person, date) == ("checked", "chosen", [0, 1])
+    assert threads(ana, group) == threads(ben, group) == early_threads
     assert hidden in threads(dee, group)
     assert mal.id not in details(dee, circle).members
-    assert mal.id not in [each.id for each in dee.call(groups.ListMembers(group))]
+    assert mal.id not in [member.id for member in dee.call(groups.ListMembers(group))]
     with pytest.raises(CallError):
         post(mal, group, "Refused by the own peer")
 
@@ -248,22 +258,22 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
     early = post(ben, group, "Under the first key")
     street.sync()
     assert mal.content(early)["text"] == "Under the first key"
-    assert "key" not in [each.event for each in ana.call(api.Minutes(circle))]
+    assert "key" not in [entry.event for entry in ana.call(api.Minutes(circle))]
 
     street.update(dee)
     until(lambda: notes(ana, circle) == {})
-    assert [each.event for each in ana.call(api.Minutes(circle))].count("key") == 1
-    late = [post(each, group, "Under the second key") for each in (ana, ben, dee)]
+    assert [entry.event for entry in ana.call(api.Minutes(circle))].count("key") == 1
+    late = [post(person, group, "Under the second key") for person in (ana, ben, dee)]
     answer(ben, proposal, "agree")
     close(ana, proposal, [ana, ben, dee])
     invite(ana, circle, cy)
     street.sync()
     assert [mal.content(key) for key in late] == [{}, {}, {}]
     assert result(mal, proposal) == ("open", None, [1, 0, 0, 0])
-    for each in ana, ben, cy, dee:
-        assert threads(each, group) == {*shown, early, *late}
-        assert result(each, date) == ("checked", "chosen", [0, 1])
-        assert result(each, proposal) == ("checked", "passed", [2, 0, 0, 0])
+    for person in ana, ben, cy, dee:
+        assert threads(person, group) == {*early_threads, early, *late}
+        assert result(person, date) == ("checked", "chosen", [0, 1])
+        assert result(person, proposal) == ("checked", "passed", [2, 0, 0, 0])
 
 
 def test_a_deputy_continues_and_the_release_joins_by_hand(
@@ -299,7 +309,7 @@ def test_a_deputy_continues_and_the_release_joins_by_hand(
     until(lambda: ana.id in details(ben, new).members)
     ben.call(api.HandOver(new, ana.id))
     sync(*people)
-    for each in people:
-        assert result(each, decided) == ("checked", "rejected", [0, 1, 0, 0])
-        assert result(each, again.id) == ("checked", "passed", [1, 0, 0, 0])
-        assert details(each, old).steward == details(each, new).steward == ana.id
+    for person in people:
+        assert result(person, decided) == ("checked", "rejected", [0, 1, 0, 0])
+        assert result(person, again.id) == ("checked", "passed", [1, 0, 0, 0])
+        assert details(person, old).steward == details(person, new).steward == ana.id

@@ -26,7 +26,7 @@ COMMANDS_LEFT_OUT = {
 LATER_COMMANDS_LEFT_OUT = {
     f"lichen lab sweep {name}": "as for the other sweeps" for name in ("ants", "slime")
 }
-"""The same, since f7ebb7a9."""
+"""Further commands without a saved answer, in the releases since f7ebb7a9."""
 TWINS_LEFT_OUT = {
     "/{:path}.json": "it stands for the pages that do not exist",
     "/write/held/{}.json": "a twin sees no held posts",
@@ -35,12 +35,12 @@ TWINS_LEFT_OUT = {
     "/blob/{}.json": "its page is a file",
     "/git/{}/raw.json": "the same",
 }
-"""These always answer with status 404, which is saved."""
+"""The JSON twins that always answer with status 404, which is saved."""
 LATER_TWINS_LEFT_OUT = {
     "/activity/subscription.json": "its page has no template",
     "/circles/{}/chat-row.json": "its page is a part of another",
 }
-"""The same, since a7f43747."""
+"""Further JSON twins that always answer with status 404, in the releases since a7f43747."""
 
 pytestmark = pytest.mark.parametrize("release", since("d883760c"), ids=str)
 
@@ -74,24 +74,26 @@ def test_commands(release: Release) -> None:
     """A command and its synonyms count as one. ``test_names.py`` checks that they still are."""
     commands = release.load("interface")["commands"]
     lines = answered(release)
-    groups = {each.rpartition(" ")[0] for each in commands}
+    groups = {command.rpartition(" ")[0] for command in commands}
     begun = {" ".join(line.split()[:count]) for line in lines for count in range(5)}
     synonyms = release.load("interface").get("synonyms", {})
-    asked = {synonyms.get(each, each) for each in begun}
+    covered = {synonyms.get(prefix, prefix) for prefix in begun}
     later = LATER_COMMANDS_LEFT_OUT if release in since("f7ebb7a9") else {}
-    assert commands.keys() - groups - synonyms.keys() - asked == {*COMMANDS_LEFT_OUT, *later}
+    assert commands.keys() - groups - synonyms.keys() - covered == {*COMMANDS_LEFT_OUT, *later}
 
 
 def test_json_twins(release: Release) -> None:
     routes = release.load("interface")["routes"]
-    twins = {each[4:] for each in routes if each.startswith("GET ") and each.endswith(".json")}
+    twins = {route[4:] for route in routes if route.startswith("GET ") and route.endswith(".json")}
 
     def twin_of(path: str) -> str:
         """Return the most specific route: ``/circles/new`` is no answer of ``/circles/{}``."""
-        patterns = {each: each.replace("{:path}", ".*").replace("{}", "[^/]+") for each in twins}
-        fitting = [each for each, pattern in patterns.items() if re.fullmatch(pattern, path)]
-        return max(fitting, key=lambda each: len(re.sub(r"\{.*?\}", "", each)))
+        patterns = {twin: twin.replace("{:path}", ".*").replace("{}", "[^/]+") for twin in twins}
+        fitting = [twin for twin, pattern in patterns.items() if re.fullmatch(pattern, path)]
+        return max(fitting, key=lambda twin: len(re.sub(r"\{.*?\}", "", twin)))
 
-    paths = {each.partition("?")[0] for each in answered(release) if each.startswith("/")}
+    paths = {
+        question.partition("?")[0] for question in answered(release) if question.startswith("/")
+    }
     later = LATER_TWINS_LEFT_OUT if release in since("a7f43747") else {}
     assert twins - {*map(twin_of, paths)} == {*TWINS_LEFT_OUT, *later}

@@ -29,15 +29,15 @@ def test_a_start_publishes_only_that_the_peer_has_updated(
 ) -> None:
     del machine.environment["RELEASED_NO_UPDATE"]
     with machine.peer("anna") as peer:
-        (circle,) = (each for each in peer.call("circles.list") if each["group"])
-        (said,) = until(lambda: peer.published_after(release.ids["clock"][peer.id]))
-    assert (said["type"], said["reads"]) == ("circle-member", 3)
-    assert (said["circle"], said["recps"]) == (circle["id"], [circle["group"]])
+        (circle,) = (listed for listed in peer.call("circles.list") if listed["group"])
+        (content,) = until(lambda: peer.published_after(release.ids["clock"][peer.id]))
+    assert (content["type"], content["reads"]) == ("circle-member", 3)
+    assert (content["circle"], content["recps"]) == (circle["id"], [circle["group"]])
 
 
 def test_the_log_of_the_pub_is_intact(release: Release, machine: Machine) -> None:
     _, follows = machine.outputs("pub", CHECK, ["log", "--author", release.ids["pub"]])
-    assert release.ids["ben"] in [each["value"]["content"].get("contact") for each in follows]
+    assert release.ids["ben"] in [follow["value"]["content"].get("contact") for follow in follows]
 
 
 def test_the_backup_is_restored(release: Release, machine: Machine) -> None:
@@ -53,7 +53,7 @@ def test_the_backup_is_restored(release: Release, machine: Machine) -> None:
     )
     assert (status["messages"], status["isGuarded"]) == (sum(release.ids["clock"].values()), True)
     assert blob["isHere"]
-    assert [each["text"] for each in letters] == ["The key is under the pot", "Found it"]
+    assert [letter["text"] for letter in letters] == ["The key is under the pot", "Found it"]
     assert_continues_the_feed(release, published)
 
 

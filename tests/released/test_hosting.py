@@ -34,8 +34,12 @@ def write_in_the_chat(release: Release, host: Peer, phone: Phone, feed: str) -> 
     phone.read(chat, {"text": "After the update"})
 
     def find() -> list[Any]:
-        messages = [host.client.get(each.key, private=True) for each in host.client.feed(feed)]
-        return [each for each in messages if each.content.get("text") == "After the update"]
+        messages = [
+            host.client.get(message.key, private=True) for message in host.client.feed(feed)
+        ]
+        return [
+            message for message in messages if message.content.get("text") == "After the update"
+        ]
 
     (message,) = until(find)
     assert message.is_private
@@ -114,8 +118,8 @@ def test_the_backup_brings_back_members_and_site(release: Release, machine: Mach
     members = host.call("lichen.hostedMembers")
     assert host.call("getVectorClock") == ids["street_clock"]
     assert (status["membersMax"], status["quotaBytes"]) == (20, 50_000_000)
-    assert [each["link"] for each in status["posters"]] == [ids["poster_link"]]
-    assert [(each["feed"], each["state"], each["hasWords"]) for each in members] == [
+    assert [poster["link"] for poster in status["posters"]] == [ids["poster_link"]]
+    assert [(member["feed"], member["state"], member["hasWords"]) for member in members] == [
         (ids["ida"], "unconfirmed", True),
         (ids["jon"], "unconfirmed", False),
         (ids["kim"], "asking", False),

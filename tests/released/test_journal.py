@@ -74,7 +74,7 @@ def test_a_member_restores_their_part_with_their_words(release: Release, machine
         assert peer.id == ids["ida"]
         assert peer.call("getVectorClock")[peer.id] == ids["backup_clock"][peer.id]
         letters = peer.call("private.messages", {"people": [ids["jon"]]})
-        assert [each["text"] for each in letters] == ["I have your ladder"]
+        assert [letter["text"] for letter in letters] == ["I have your ladder"]
         peer.sign_in()
         item = ids["items"]["ida-backup"]
         assert peer.http.get(item["photo_path"]).content.hex() == item["photo"]

@@ -32,14 +32,14 @@ def test_a_running_loan_ends_in_private(release: Release, anna: Peer) -> None:
 
     def lent() -> list[str]:
         offers = anna.call("market.nearby", {"circle": ids["yard"]})
-        return [each["title"] for each in offers if each["status"] == "promised"]
+        return [offer["title"] for offer in offers if offer["status"] == "promised"]
 
-    assert [state_of(anna, each) for each in loans] == ["agreed", "asked", "done"]
+    assert [state_of(anna, loan) for loan in loans] == ["agreed", "asked", "done"]
     assert lent() == ["Drill"]
     answer = anna.answer_write("market.step", {"id": ids["drill_loan"], "act": "finish"})
-    readers = {frozenset(each["recps"]) for each in answer["published"]}
+    readers = {frozenset(content["recps"]) for content in answer["published"]}
     assert readers == {frozenset([ids["anna"], ids["ben"]]), frozenset([ids["yard_group"]])}
-    assert [state_of(anna, each) for each in loans] == ["done", "asked", "done"]
+    assert [state_of(anna, loan) for loan in loans] == ["done", "asked", "done"]
     assert lent() == []
 
 
@@ -47,7 +47,7 @@ def test_a_changed_profile_keeps_its_other_parts(release: Release, anna: Peer) -
     ids = release.ids
     anna.call("circles.setProfile", {"circle": ids["yard"], "text": "Hens"})
     people = anna.call("circles.people", ids["yard"])
-    assert [(each["feed"], each["place"], each["text"]) for each in people] == [
+    assert [(person["feed"], person["place"], person["text"]) for person in people] == [
         (ids["ben"], "3a", "I bake"),
         (ids["anna"], "12", "Hens"),
         (ids["cleo"], "", ""),
@@ -70,7 +70,7 @@ def test_the_release_borrows_a_ladder_and_updates(release: Release, tmp_path: Pa
         until(lambda: mal.call(circles.GetCircle(lane)).role == "member")
 
         def places(peer: Neighbour) -> list[str]:
-            return [each.place for each in peer.call(circles.ListPeople(lane))]
+            return [person.place for person in peer.call(circles.ListPeople(lane))]
 
         ana.call(circles.SetProfile(lane, place="1"))
         mal.call(circles.SetProfile(lane, place="2"))

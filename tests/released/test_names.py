@@ -22,8 +22,8 @@ def test_names_have_their_members_and_parameters(release: Release, shared_machin
 
 def test_commands_have_their_flags_and_arguments(release: Release, shared_machine: Machine) -> None:
     saved = release.load("interface")["commands"]
-    found = run_surface(shared_machine, "commands")
-    assert unexplained(release, differences(saved, found)) == []
+    actual = run_surface(shared_machine, "commands")
+    assert unexplained(release, differences(saved, actual)) == []
 
 
 @pytest.mark.parametrize("release", since("b76538dc"), ids=str)
@@ -43,7 +43,7 @@ def test_attributes_that_only_instances_have_are_still_public(release: Release) 
 
 
 def test_every_module_path_can_be_imported(tmp_path: Path) -> None:
-    paths = [path for each in RELEASES for path in each.load("interface")["modules"]]
+    paths = [path for release in RELEASES for path in release.load("interface")["modules"]]
     assert run_surface(Machine(tmp_path), "import", paths) == []
 
 

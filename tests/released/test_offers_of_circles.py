@@ -43,12 +43,12 @@ def test_the_release_reads_the_post_and_its_update_finds_the_offer(tmp_path: Pat
         assert (poll(mal, new).title, poll(ana, new).body) == ("Jobs", "")
         answer(mal, new, "Bar")
         street.sync()
-        until(lambda: [each.total for each in poll(ana, new).options] == [1, 1, 1])
+        until(lambda: [option.total for option in poll(ana, new).options] == [1, 1, 1])
 
         street.update(mal)
-        assert [each.id for each in until(lambda: mal.call(ListOffers()))] == [ladder]
+        assert [offer.id for offer in until(lambda: mal.call(ListOffers()))] == [ladder]
         until(lambda: mal.call(gatherings.Get(party)).cancelled)
         assert mal.call(gatherings.Get(party)).title == "Party"
-        until(lambda: [each.total for each in poll(mal, new).options] == [1, 1, 1])
+        until(lambda: [option.total for option in poll(mal, new).options] == [1, 1, 1])
         mal.call(circles.GiveUp(new, ["Cake"]))
-        assert [each.total for each in poll(mal, new).options] == [1, 0, 1]
+        assert [option.total for option in poll(mal, new).options] == [1, 0, 1]

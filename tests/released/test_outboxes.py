@@ -23,7 +23,7 @@ def test_the_owner_publishes_nothing_twice(release: Release, machine: Machine) -
         anna.sign_in()
         repeat_items(anna.http, release.ids["items"]["anna"])
         published = anna.published_after(release.ids["clock"][anna.id])
-    assert [each["text"] for each in published] == ["Lost on the way"]
+    assert [content["text"] for content in published] == ["Lost on the way"]
 
 
 def test_a_hosted_member_publishes_nothing_twice(release: Release, machine: Machine) -> None:
@@ -36,7 +36,9 @@ def test_a_hosted_member_publishes_nothing_twice(release: Release, machine: Mach
 
     def new_texts() -> list[str]:
         messages = [*host.client.feed(ids["ida"], after=ids["street_clock"][ids["ida"]])]
-        return [host.client.get(each.key, private=True).content.get("text") for each in messages]
+        return [
+            host.client.get(message.key, private=True).content.get("text") for message in messages
+        ]
 
     until(lambda: "Lost on the way" in new_texts())
     assert new_texts() == ["Lost on the way"]

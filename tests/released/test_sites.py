@@ -40,12 +40,12 @@ def details(peer: Neighbour, circle: str) -> circles.CircleDetails:
 
 def found_circle(steward: Neighbour, *members: Neighbour) -> str:
     circle = steward.call(circles.Create("Mill Lane", private=True)).id
-    steward.call(circles.Invite(circle, [each.id for each in members]))
+    steward.call(circles.Invite(circle, [member.id for member in members]))
     sync(steward, *members)
-    for each in members:
-        each.call(groups.AcceptInvitation(details(steward, circle).group))
-        each.call(circles.Join(circle))
-    until(lambda: all(details(each, circle).role == "member" for each in members))
+    for member in members:
+        member.call(groups.AcceptInvitation(details(steward, circle).group))
+        member.call(circles.Join(circle))
+    until(lambda: all(details(member, circle).role == "member" for member in members))
     sync(steward, *members)
     return circle
 
@@ -105,9 +105,9 @@ def test_a_released_steward_admits_a_laptop_that_asks_at_the_site(machine: Machi
     for writer, reader in (laptop, steward), (steward, laptop):
         key = writer.publish({"type": "post", "text": "Hello", "recps": [group]})
         sync(writer, reader)
-        assert key in [each.root for each in reader.call(groups.ListThreads(group))]
+        assert key in [thread.root for thread in reader.call(groups.ListThreads(group))]
         assert laptop.id in details(reader, circle).members
-    addresses = [each["address"] for each in laptop.client.call("conn.peers")]
+    addresses = [peer["address"] for peer in laptop.client.call("conn.peers")]
     assert addresses == [site_address(origin, host.id)]
 
 
@@ -122,7 +122,7 @@ def test_the_removal_of_a_stolen_key_is_read_like_any_other(machine: Machine) ->
         steward.call(circles.RemoveForGood(circle, [removed.id], is_replaced=is_stolen))
         wait_for_new_key(reader, circle)
         contents = [reader.content(e.key) for e in reader.client.feed(steward.id, after=before)]
-        assert any(each.get("stolen") for each in contents) == is_stolen
+        assert any(content.get("stolen") for content in contents) == is_stolen
         seen = details(reader, circle)
         assert ({*seen.members}, seen.notes) == ({steward.id, reader.id}, [])
         key = reader.publish({"type": "post", "text": "After the removal", "recps": [seen.group]})
@@ -134,7 +134,7 @@ def test_the_removal_of_a_stolen_key_is_read_like_any_other(machine: Machine) ->
 
 
 def events(peer: Neighbour, circle: str) -> list[str]:
-    return [each.event for each in peer.call(circles.Minutes(circle))]
+    return [entry.event for entry in peer.call(circles.Minutes(circle))]
 
 
 def wait_for_new_key(peer: Neighbour, circle: str) -> None:

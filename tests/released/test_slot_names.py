@@ -30,5 +30,7 @@ def test_both_count_the_same_people(tmp_path: Path) -> None:
         key = ana.call(api.ChangePoll(key, add_dates=["Tea 2071-01-02 10:00"])).id
         sync(ana, mal)
         for peer, name in ((ana, "Bar"), (mal, "Baar")):
-            slots = [(each.label.partition(",")[0], each.total) for each in poll(peer, key).options]
+            slots = [
+                (option.label.partition(",")[0], option.total) for option in poll(peer, key).options
+            ]
             assert slots == [("Tea", 0), (name, 2), ("Grill", 0)]

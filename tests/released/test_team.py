@@ -85,20 +85,20 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         mal = street.add("mal", release)
         mirror = street.add("mirror")
         team.circle = ana.call(circles.Create("Mill", private=True)).id
-        for each in ben, mal:
-            team.admit(ana, each)
+        for member in ben, mal:
+            team.admit(ana, member)
 
         machine.git("ana", ".", "init", "-q", "-b", "main", "ana-work")
-        made = team.lichen(ana, "git", "create", SECRET, "--circle", "mill")
-        team.url = made["url"]
-        assert {each["id"] for each in made["readers"]} == {ana.id, ben.id, mal.id}
+        repository = team.lichen(ana, "git", "create", SECRET, "--circle", "mill")
+        team.url = repository["url"]
+        assert {reader["id"] for reader in repository["readers"]} == {ana.id, ben.id, mal.id}
         team.lichen(ana, "git", "who", "--add", ben.id, "--add", mal.id)
         team.commit(ana, "first")
         until(lambda: "created a repository" in told(ben) and "you a maintainer" in told(ben))
         bug = team.lichen(ana, "git", "issue", "create", "-t", SECRET, "-m", "It fails.")["id"]
-        for each in mal, ben:
-            team.clone(each)
-            team.commit(each, repr(each))
+        for member in mal, ben:
+            team.clone(member)
+            team.commit(member, repr(member))
         team.lichen(ben, "git", "issue", "comment", bug, "-m", f"Found the {SECRET}.")
         team.lichen(ben, "git", "issue", "close", bug)
         street.sync()
@@ -165,20 +165,22 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         bill = team.lichen(
             cleo, "market", "account", "split", "86 EUR", "Dinner", "--circle", "mill"
         )
-        shares = {each["person"]: each["entry"] for each in bill["shares"]}
+        shares = {share["person"]: share["entry"] for share in bill["shares"]}
         account = {"id": bill["account"]}
         street.sync()
         ana.client.call("market.accounts.confirm", {"id": shares[ana.id], "limit": "1000"})
         mal.client.call("market.accounts.agree", {**account, "limit": "1000"})
         mal.client.call("market.accounts.confirm", {"id": shares[mal.id]})
         expected = {cleo.id: "57.32", ana.id: "-28.66", mal.id: "-28.66"}
-        for each in ana, cleo, mal:
-            statement = partial(each.client.call, "market.accounts.statement", account)
+        for member in ana, cleo, mal:
+            statement = partial(member.client.call, "market.accounts.statement", account)
             until(lambda read=statement: read()["account"]["balances"] == expected)
 
         street.sync()
-        public = [each["value"]["content"] for each in mirror.client.source("createLogStream", {})]
-        assert {each["type"] for each in public if isinstance(each, dict)} == {"contact"}
+        public = [
+            message["value"]["content"] for message in mirror.client.source("createLogStream", {})
+        ]
+        assert {content["type"] for content in public if isinstance(content, dict)} == {"contact"}
 
 
 # Later releases fetch the hidden pack, so the conflict of this test does not arise with them.
@@ -193,19 +195,19 @@ def test_work_on_a_hidden_push_outlasts_a_removal_for_good(
         ana, ben, cleo = map(street.add, ("ana", "ben", "cleo"))
         mal = street.add("mal", release)
         team.circle = ana.call(circles.Create("Mill", private=True)).id
-        for each in ben, cleo, mal:
-            team.admit(ana, each)
+        for member in ben, cleo, mal:
+            team.admit(ana, member)
         team.url = ana.client.call("git.create", {"name": "notes", "circle": "Mill"})["url"]
         ana.client.call("git.who", {"repo": team.url, "add": [ben.id, cleo.id, mal.id]})
         machine.git("ana", ".", "init", "-q", "-b", "main", "ana-work")
         team.commit(ana, "first")
-        for each in ben, cleo, mal:
-            team.clone(each)
+        for member in ben, cleo, mal:
+            team.clone(member)
 
         with street.apart(ana, mal):
-            for each in ben, cleo:
-                team.pull(each)
-                team.commit(each, repr(each), among=(ben, cleo))
+            for member in ben, cleo:
+                team.pull(member)
+                team.commit(member, repr(member), among=(ben, cleo))
             team.commit(ben, "side", "HEAD:refs/heads/side", among=(ben, cleo))
             team.git(cleo, "fetch", "-q")
             ana.call(circles.RemoveForGood(team.circle, [ben.id]))

@@ -18,9 +18,9 @@ async def test_an_admitted_member_is_met_there(at: Any, open_peer: Any, until: A
         ana, ben = [await stack.enter_async_context(open_peer(n, **settings)) for n in "ab"]
         (root,) = await ana.publish([{"type": "circle", "name": "Mill Lane"}])
         await ben.publish([encode_request(root.key, ana.keyring.id, None, is_joined=True)])
-        for each in (ana, ben):
-            at.db.members.add(each.keyring.id, Role("member"))
-            await each.rooms.join(PeerAddress(at.site.address, at.site.id))
+        for member in (ana, ben):
+            at.db.members.add(member.keyring.id, Role("member"))
+            await member.rooms.join(PeerAddress(at.site.address, at.site.id))
         await until(lambda: ben.keyring.id in ana.shell.core.room(at.site.id).refused)
         entry = {"type": "circle", "circle": root.key, "after": root.key, "add": [ben.keyring.id]}
         await ana.publish([entry])

@@ -44,11 +44,11 @@ STARTED = re.compile(r'(?:loops\.start|start_once|keep_running|app_loop)\(\s*"([
 
 @pytest.fixture(autouse=True)
 def _quick_and_local(monkeypatch: pytest.MonkeyPatch) -> None:
-    found = [LocalNetwork(HERE, "aa:aa:aa:aa:aa:01")]
-    monkeypatch.setattr("lichen.features.hosting.networks.find_networks", lambda: found)
+    networks = [LocalNetwork(HERE, "aa:aa:aa:aa:aa:01")]
+    monkeypatch.setattr("lichen.features.hosting.networks.find_networks", lambda: networks)
     monkeypatch.setattr(lan, "own_networks", list)
-    for way in WAYS.values():
-        monkeypatch.setattr(way.replace(":", "."), lambda *_: asyncio.Event().wait())
+    for reference in WAYS.values():
+        monkeypatch.setattr(reference.replace(":", "."), lambda *_: asyncio.Event().wait())
     monkeypatch.setattr(loops, "PAUSE_S_MIN", 0.01)
     monkeypatch.setattr(approvals, "PAUSE_S_MIN", 0.05)
 
@@ -71,24 +71,24 @@ def fail_at_first_wait(work: Any) -> Generator[Any, Any]:
 @pytest.fixture
 def restarted(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
     """Let the first run of every loop fail. Return by name whether a further one has begun."""
-    found: dict[str, bool] = {}
+    was_restarted: dict[str, bool] = {}
     start = loops.Loops.start
 
     def start_failing(group: Any, name: str, title: str, function: Any, **more: Any) -> Any:
         runs = []
-        found.setdefault(name, False)
+        was_restarted.setdefault(name, False)
 
         async def run() -> None:
             runs.append(name)
             if len(runs) == 1:
                 await fail_at_first_wait(function())
-            found[name] = True
+            was_restarted[name] = True
             await function()
 
         return start(group, name, title, run, **more)
 
     monkeypatch.setattr(loops.Loops, "start", start_failing)
-    return found
+    return was_restarted
 
 
 @asynccontextmanager
@@ -111,11 +111,11 @@ async def full_street(
         await OfflineClient(ben).call("poster.ask", link, {"name": "Ben"})
         await until(lambda: street.call("poster.requests", street.circle))
         await street.call("poster.admit", street.circle, [ben.keyring.id], {"shareHistory": True})
-        made = await street.call("invite.friend", {"circle": street.circle, "shareHistory": True})
-        asked: Any = await OfflineClient(cem).call("lichen.join", made["short_link"], True)
-        await street.call("invite.confirm", asked["code"])
+        invite = await street.call("invite.friend", {"circle": street.circle, "shareHistory": True})
+        request: Any = await OfflineClient(cem).call("lichen.join", invite["short_link"], True)
+        await street.call("invite.confirm", request["code"])
         everybody = [street.service, bea.service, ben, cem]
-        feeds = {each.keyring.id for each in everybody}
+        feeds = {peer.keyring.id for peer in everybody}
 
         def has_joined(service: Service) -> bool:
             circles = service.peer_for("").circles
@@ -171,7 +171,7 @@ async def test_every_loop_is_logged_and_goes_on(
     at: Any, open_peer: Any, until: Any, tmp_path: Path, restarted: dict[str, bool], logged: Any
 ) -> None:
     sources = Path(lichen.__file__).parent.rglob("*.py")
-    in_source = {name for each in sources for name in STARTED.findall(each.read_text("utf-8"))}
+    in_source = {name for source in sources for name in STARTED.findall(source.read_text("utf-8"))}
     async with (
         full_street(at, open_peer, until, tmp_path, "Ana") as (street, everybody),
         AsyncExitStack() as stack,
@@ -180,10 +180,12 @@ async def test_every_loop_is_logged_and_goes_on(
         assert in_source <= restarted.keys(), "turn a new loop on above"
         assert {"journal", "circles", "recovery", *WAYS} <= restarted.keys()
         await until(lambda: all(restarted.values()))
-        assert [each.context.loops.problems() for each in everybody] == [[]] * len(everybody)
-    assert {each["task"] for each in logged if each["event"] == "task-failed"} == restarted.keys()
-    assert "4711" not in str([each.get("exception") for each in logged])
-    left = {each.get_name() for each in asyncio.all_tasks()} & restarted.keys()
+        assert [peer.context.loops.problems() for peer in everybody] == [[]] * len(everybody)
+    assert {
+        entry["task"] for entry in logged if entry["event"] == "task-failed"
+    } == restarted.keys()
+    assert "4711" not in str([entry.get("exception") for entry in logged])
+    left = {task.get_name() for task in asyncio.all_tasks()} & restarted.keys()
     server_loops = {"server", "server-disk", "server-log"}
     assert left == {*server_loops, "room-changes", "room-lists", "web-listener"}, "only the room's"
 
@@ -204,7 +206,7 @@ async def test_an_error_right_after_signing_repeats_no_message(
 
     async def count_messages(name: str) -> list[int]:
         async with full_street(at, open_peer, until, tmp_path, name) as (_street, everybody):
-            return [each.store.log.received(each.keyring.id) for each in everybody]
+            return [peer.store.log.received(peer.keyring.id) for peer in everybody]
 
     usual = await count_messages("Ana")
     monkeypatch.setattr(Service, "publish_sealed", publish_and_fail)

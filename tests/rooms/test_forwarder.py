@@ -72,14 +72,14 @@ class Lender:
 async def lender(at: Any, timeout_s: float | None = 60) -> AsyncIterator[Lender]:
     at.room.forwarder.is_lending = True
     async with asyncio.timeout(timeout_s), AsyncExitStack() as stack:
-        made = Lender(at, stack)
+        lending_room = Lender(at, stack)
         for label, greeting in (("ana", ANA), ("ben", BEN)):
             caller = await at.caller()
             loan = await caller.ask("room.borrowName", label)
             call = caller.open("room.serveName", "source", loan)
             assert await caller.take(call) == b"true"
-            made.hosts[greeting] = caller, call
-        yield made
+            lending_room.hosts[greeting] = caller, call
+        yield lending_room
     assert at.room.figures()["forwarded_connections"] == 0
 
 
@@ -101,9 +101,9 @@ async def read(sock: socket.socket, count: int = 1 << 30) -> bytes:
 
 
 async def works(pair: Pair) -> bool:
-    for each in pair:
-        each.send(b"x")
-    return [await read(each, 1) for each in pair] == [b"x", b"x"]
+    for end in pair:
+        end.send(b"x")
+    return [await read(end, 1) for end in pair] == [b"x", b"x"]
 
 
 async def fill(sock: socket.socket) -> bytes:
@@ -149,7 +149,7 @@ async def test_bad_greetings_reach_nobody(at: Any, monkeypatch: pytest.MonkeyPat
         slow = room.visit(ANA[:-1])
         cut = room.visit(ANA[:-1])
         cut.shutdown(socket.SHUT_WR)
-        assert [await read(each) for each in (silent, slow, cut)] == [b""] * 3
+        assert [await read(end) for end in (silent, slow, cut)] == [b""] * 3
         caller, call = room.hosts[ANA]
         assert caller.items[call] == []
 
@@ -184,7 +184,7 @@ async def test_a_flood_displaces_itself(
     async with lender(at) as room:
         established, slow = await room.pair(ip="127.0.0.2"), room.visit(data)
         flood = [room.visit(data, "127.0.0.2") for _ in range(30)]
-        assert [await read(each) for each in flood[:19]] == [b""] * 19
+        assert [await read(end) for end in flood[:19]] == [b""] * 19
         slow.send(ANA[len(data) :])
         assert await read(room.dial(await room.secret()), len(ANA)) == ANA
         assert await works(established)
@@ -238,7 +238,7 @@ async def test_connections_outlive_the_stream_but_not_a_ban(at: Any, until: Any)
         assert await read(room.visit()) == UNRECOGNIZED_NAME
         assert await works(hers)
         at.db.members.ban(ana.id)
-        assert [await read(each) for each in hers] == [b"", b""]
+        assert [await read(end) for end in hers] == [b"", b""]
         assert at.db.names.owner("ana") == ana.id
         assert await works(his)
         at.db.members.remove(ben.id)
@@ -272,7 +272,7 @@ async def test_a_peer_asks_again_after_a_refusal_and_dials_by_its_route(
         at.db.members.add(cleo.keyring.id)
         at.db.names.lend("cleo", cleo.keyring.id)
         names = lent_names.LentNames.of(cleo)
-        names.listen(name, lambda *given: accepted.put_nowait(given))
+        names.listen(name, lambda *arguments: accepted.put_nowait(arguments))
         await cleo.rooms.join(PeerAddress(at.site.address, at.site.id))
         await until(lambda: names.is_reachable(name))
         at.db.members.remove(cleo.keyring.id)

@@ -80,7 +80,7 @@ async def test_a_name_belongs_to_one_key_for_good(
         assert await hers.borrow("127.0.0.1", "ana") == name
 
         page = (await at.browser(at.site.id).get("/admin/names")).text
-        assert all(each in page for each in (name.host, ana.keyring.id, "Reserved"))
+        assert all(text in page for text in (name.host, ana.keyring.id, "Reserved"))
         page = (await at.browser(ben.keyring.id).get("/admin/names")).text
         assert ("ben.room" in page, name.host in page) == (True, False)
 
@@ -95,9 +95,9 @@ async def test_the_room_checks_labels_and_owners(at: Any) -> None:
     for label in ("", "Ana", "a.b", "-a", "a" * 64, "mühle", "xn--mhle-0ra", "a\n"):
         with pytest.raises(PeerError, match="name-invalid"):
             await callers[0].ask("room.borrowName", label)
-    asked = (each.ask("room.borrowName", "ana") for each in callers)
-    answers = await asyncio.gather(*asked, return_exceptions=True)
-    lost = [str(each) for each in answers].index("name-taken")
+    requests = (caller.ask("room.borrowName", "ana") for caller in callers)
+    answers = await asyncio.gather(*requests, return_exceptions=True)
+    lost = [str(answer) for answer in answers].index("name-taken")
     loan: Any = answers[1 - lost]
     for caller, wanted in ((callers[lost], loan), (callers[1 - lost], {**loan, "port": 1})):
         with pytest.raises(PeerError, match="not-borrowed"):
@@ -192,7 +192,7 @@ def test_tls_ends_at_the_member_also_after_a_restart(tmp_path: Path, peer: Any, 
         assert room.metric("forwarded_bytes_total") > 0
         assert (room.stop(), room.complaints) == (0, [])
     listed = run_command(room.home, "room", "names", "--reserve", "Cloud.localhost").stdout
-    assert all(each in listed for each in ("ana.localhost", "cloud.localhost"))
+    assert all(host in listed for host in ("ana.localhost", "cloud.localhost"))
 
 
 @pytest.mark.needs("nginx")

@@ -164,8 +164,8 @@ def test_a_log_that_a_release_left_in_the_folder_of_a_room_still_opens(tmp_path:
 def test_a_command_says_that_it_waits_for_a_frozen_server(tmp_path: Path, line: str) -> None:
     with LichenRoom(tmp_path, "pub") as pub:
         os.kill(pub.pid, signal.SIGSTOP)
-        words = [sys.executable, "-m", "lichen", *line.split(), "--home", str(pub.home)]
-        with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as command:
+        arguments = [sys.executable, "-m", "lichen", *line.split(), "--home", str(pub.home)]
+        with subprocess.Popen(arguments, stderr=subprocess.PIPE, text=True) as command:
             assert command.stderr is not None
             has_spoken = bool(select.select([command.stderr], [], [], 30)[0])
             os.kill(pub.pid, signal.SIGCONT)

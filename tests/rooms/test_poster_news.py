@@ -30,7 +30,7 @@ async def test_a_request_is_news_until_it_is_answered(at: Any, open_peer: Any) -
 
         details = await api.GetCircle(key).call(client)
         assert (details.poster_requests, details.unused_links) == (1, 1)
-        assert [each.text for each in news.items(peer, now_ms)] == ["Mill: Bea"]
+        assert [entry.text for entry in news.items(peer, now_ms)] == ["Mill: Bea"]
         assert await recent(peer, overview._count_waiting, now_ms) == 1
         await client.call("poster.decline", {"circle": key, "people": [bea.keyring.id]})
         assert await recent(peer, overview._count_waiting, now_ms) == 0

@@ -85,17 +85,17 @@ def person(open_peer: Any) -> Any:
 async def hang_poster(at: Any, ana: Person) -> tuple[str, str]:
     """Return the path of a new circle, and the link of its poster."""
     group = await ana.service.groups.create()
-    (made,) = await ana.service.publish(
+    (circle,) = await ana.service.publish(
         [{"type": "circle", "name": "<b>Mill", "recps": [group.id]}]
     )
-    path = f"/circles/{segment_of(made.key)}"
+    path = f"/circles/{segment_of(circle.key)}"
     assert "needs a room" in await ana.get(f"{path}/poster")
     at.db.members.add(ana.id, Role("moderator"))
     back = await ana.post(CONNECT, address=at.site.address, back=f"{path}/poster")
     assert "Make a poster" in back.text
     assert (await ana.post(f"{path}/poster", act="make", days="0")).status_code == 400
     assert "Last day" in (await ana.post(f"{path}/poster", act="make", days="7")).text
-    return path, (await ana.call("poster.show", made.key))["link"]
+    return path, (await ana.call("poster.show", circle.key))["link"]
 
 
 def ticked(page: str) -> list[str]:
@@ -112,8 +112,8 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert bea.service.public_network.is_undecided()
         assert html.escape(HOSTILE) in nameless.text
         waiting = await bea.ask(link, HOSTILE)
-        (asked,) = await bea.call("poster.waiting")
-        assert asked["code"] in waiting.text
+        (request,) = await bea.call("poster.waiting")
+        assert request["code"] in waiting.text
         assert not bea.service.public_network.is_on()
         assert "Waiting to be let in" in await bea.get("/circles")
         assert ticked(await ana.get(requests)) == [bea.id]
@@ -157,9 +157,9 @@ async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> N
         circles = ana.service.peer_for("").circles
         query = path.replace("/circles/", "?circle=")
         assert f'href="/network/invite{query}"' in await ana.get(f"/network/rooms{query}")
-        for each in (bea, eve):
-            made = await ana.post(f"/network/invite{query}", **{"share-history": "on"})
-            await each.ask(re.findall(r'id="link" value="([^"]+)', made.text)[0], "")
+        for guest in (bea, eve):
+            response = await ana.post(f"/network/invite{query}", **{"share-history": "on"})
+            await guest.ask(re.findall(r'id="link" value="([^"]+)', response.text)[0], "")
         assert circles.unused_links(circles.joined()[0].id) == 0
         page = await ana.get("/network/requests")
         for _ in range(2):
@@ -217,8 +217,8 @@ async def test_thirty_are_admitted_and_one_returns_after_removal(at: Any, person
         await circles.publish(encode_entry(circle.id, circle.last, for_good), circle)
         await circles.folded()
         await ana.service.groups.keys.change(circle.group)
-        for each in ("/", path, requests, f"{path}/poster"):
-            assert "Replace the poster" in await ana.get(each)
+        for page_path in ("/", path, requests, f"{path}/poster"):
+            assert "Replace the poster" in await ana.get(page_path)
         assert "Replace the poster" not in (await ana.post(f"{path}/poster", act="make")).text
         assert "Replace the poster" not in await ana.get("/")
 
@@ -280,9 +280,9 @@ async def test_no_twin_has_the_secrets_of_a_poster(at: Any, person: Any) -> None
         circle: Any = await ana.service.peer_for("").circles.find("<b>Mill")
         token = await ana.call("lichen.createToken", {"name": "Script", "scopes": ["read-private"]})
         ana.browser.headers["authorization"] = f"Bearer {token['token']}"
-        pages = [path + each for each in ("", "/poster", "/poster/print", "/minutes")]
+        pages = [path + suffix for suffix in ("", "/poster", "/poster/print", "/minutes")]
         pages += [f"/groups/{segment_of(ana.service.groups.all()[0].root)}"]
-        pages += [f"/{each}/{segment_of(circle.last)}" for each in ("thread", "message")]
+        pages += [f"/{prefix}/{segment_of(circle.last)}" for prefix in ("thread", "message")]
         for page in pages:
             twin = await ana.browser.get(f"{page}.json")
             assert twin.status_code == 200, page

@@ -101,10 +101,10 @@ async def test_newcomer_and_steward_never_meet(
         await call(ben, "poster.offerDoor", "Lane")  # after the poster was printed
         await street.is_listed(ben)
         async with peer("bea") as bea:
-            asked, feed = await street.ask(bea, "Bea"), bea.keyring.id
-            assert (asked["state"], bea.store.log.count()) == ("steward", 0)
+            request, feed = await street.ask(bea, "Bea"), bea.keyring.id
+            assert (request["state"], bea.store.log.count()) == ("steward", 0)
         async with peer("ana") as ana:
-            await street.admit(ana, asked["code"])
+            await street.admit(ana, request["code"])
             await street.has_all(ben, ana)
     async with peer("ben") as ben, peer("bea") as bea:
         await until(lambda: bea.peer_for("").private.get(history))
@@ -112,15 +112,15 @@ async def test_newcomer_and_steward_never_meet(
         face = (await ben.peer_for("").faces([feed]))[feed]
         assert (face.name, face.public_name) == ("Bea", None)
         assert await call(ben, "social.names", {"ids": [feed]}) == {feed: "Bea"}
-        assert [each["id"] for each in await call(ben, "social.byName", "bea")] == [feed]
+        assert [person["id"] for person in await call(ben, "social.byName", "bea")] == [feed]
         reader = ben.peer_for("")
-        assert [each.feed for each in people_named(reader, reader.id, "bea")] == [feed]
+        assert [person.feed for person in people_named(reader, reader.id, "bea")] == [feed]
         assert people_called(reader, reader.id, "be") == [feed]
         assert people_called(reader, reader.id, "") == [feed, ana.keyring.id]
         assert not names_of(reader, reader.id, [feed], is_public=True)
         assert resolve(reader, reader.id, "@Bea", writers=[feed]).text == "@Bea"
         stored = ben.store.log.at_numbers([*range(1, ben.store.log.last_no + 1)])
-        assert all(isinstance(orjson.loads(each.data)["content"], str) for each in stored)
+        assert all(isinstance(orjson.loads(message.data)["content"], str) for message in stored)
         assert bool(at.db.members.role(feed)) == (mode == "community")
     async with peer("ana") as ana, peer("bea") as bea:
         await until(lambda: at.db.members.role(feed))
@@ -202,9 +202,9 @@ async def test_declined_admitted_and_removed_in_public(
         await street.record(ana, remove=[bea.keyring.id])
         assert await call(ana, "poster.requests", "Lane") == []
         await street.ask(bea, "Bea")
-        assert [each["was_removed"] for each in await call(ana, "poster.requests", "Lane")] == [
-            True
-        ]
+        assert [
+            request["was_removed"] for request in await call(ana, "poster.requests", "Lane")
+        ] == [True]
         await call(ana, "poster.revoke", "Lane")
         with pytest.raises(ApiError, match="no longer valid"):
             await street.ask(bea, "Somebody else")
@@ -316,10 +316,10 @@ async def test_a_deputy_makes_a_poster_after_a_change_of_key(
             await street.record(ana, deputy=ben.keyring.id)
             await until(lambda: street.seen_by(ben).deputy)
         await call(ben, "circles.continue", street.id)
-        made = await call(ben, "poster.make", "Lane")
-        assert made["circle"] != street.id
-        street.id = made["circle"]
-        street.link = made["link"]
+        poster = await call(ben, "poster.make", "Lane")
+        assert poster["circle"] != street.id
+        street.id = poster["circle"]
+        street.link = poster["link"]
         await street.let_in(ben, bea, "Bea")
         await until(lambda: bea.peer_for("").private.get(history))
         answer = await street.say(bea)
@@ -397,15 +397,15 @@ async def test_a_helper_bounds_and_checks_requests(
         assert await knock(ana, street, 99) == "declined"
 
         names = ["Cy", "\u202eCY\x1b", *["😀" * 60] * 11]
-        states = [await knock(ana, street, *each) for each in [*enumerate(names), (0, "Cy")]]
+        states = [await knock(ana, street, *visitor) for visitor in [*enumerate(names), (0, "Cy")]]
         assert states == ["waiting"] * 12 + ["full", "waiting"]
         rows = await call(ana, "poster.requests", "Lane")
         assert [(e["name"], e["has_namesake"]) for e in rows[:2]] == [("Cy", True), ("CY", True)]
         ended = {"id": poster.id, "until": int(rows[0]["asked_s"] * 1000), "room": poster.room}
         await street.record(ana, poster=ended | {"token": ""})
-        assert [await knock(ana, street, each) for each in (20, 0)] == ["expired", "waiting"]
+        assert [await knock(ana, street, number) for number in (20, 0)] == ["expired", "waiting"]
 
-        first, *others = [each["feed"] for each in rows]
+        first, *others = [row["feed"] for row in rows]
         with pytest.raises(ApiError, match="ever written"):
             await call(ana, "poster.admit", "Lane", others)
         await street.admit(ana, *reversed(others))

@@ -27,7 +27,7 @@ def run(capsys: pytest.CaptureFixture[str]) -> Iterator[Any]:
     def run(server: LichenRoom, *words: str) -> list[Any]:
         line = [server.kind, *words, "--json", "--home", str(server.home)]
         build_group().main(line, standalone_mode=False)
-        return [json.loads(each) for each in capsys.readouterr().out.splitlines()]
+        return [json.loads(printed) for printed in capsys.readouterr().out.splitlines()]
 
     umask = os.umask(0o077)
     logging = structlog.get_config()
@@ -62,8 +62,10 @@ def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) ->
         assert "Grüße" in browser.get("/notice/news").text
     with room:
         assert room.address == address
-        assert [(each["id"], each["note"]) for each in run(room, "members")] == [(feed, "choir")]
-        assert [len(run(room, "members", "--since", each)) for each in ("1d", "2999")] == [1, 0]
+        assert [(member["id"], member["note"]) for member in run(room, "members")] == [
+            (feed, "choir")
+        ]
+        assert [len(run(room, "members", "--since", since)) for since in ("1d", "2999")] == [1, 0]
         room.renew_certificate()
         assert room.metric("members") == 1
         with pytest.raises(ApiError) as second:
@@ -88,8 +90,8 @@ def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run
         with pytest.raises(PeerError):
             await Caller().connect(pub.address)
         wait_until(lambda: pub.metric("messages") == 2)
-        said = await member.ask("createHistoryStream", {"id": pub.feed, "seq": 2}, kind="source")
-        assert said["value"]["content"]["contact"] == member.id
+        message = await member.ask("createHistoryStream", {"id": pub.feed, "seq": 2}, kind="source")
+        assert message["value"]["content"]["contact"] == member.id
         with pub.browser() as browser:
             token = run(pub, "admin", "--for", member.id)[0]["url"][-64:]
             assert member.id in browser.post("/login", data={"token": token}).text

@@ -34,10 +34,10 @@ async def test_only_members_see_attendants_and_a_ban_removes_one(at: Any) -> Non
     notices = member.open("room.attendants", "source")
     await member.until(lambda: len(member.items[notices]) == 2)
     member.items.clear()
-    theirs = newcomer.open("room.attendants", "source")
-    assert json.loads(await newcomer.take(theirs))["ids"] == []
+    attendants_call = newcomer.open("room.attendants", "source")
+    assert json.loads(await newcomer.take(attendants_call))["ids"] == []
     at.db.members.add(newcomer.id)
-    assert json.loads(await newcomer.take(theirs))["ids"] == [member.id]
+    assert json.loads(await newcomer.take(attendants_call))["ids"] == [member.id]
     assert json.loads(await member.take(notices)) == {"type": "joined", "id": newcomer.id}
     at.db.members.ban(newcomer.id)
     assert json.loads(await member.take(notices)) == {"type": "left", "id": newcomer.id}
@@ -83,7 +83,7 @@ async def test_aliases_cannot_be_squatted(at: Any) -> None:
     at.db.settings.change({"aliases": 1})
     owner, other, stranger = await at.caller(), await at.caller(), await at.caller(None)
     url = await register(owner, "mill", owner)
-    for who, name, signer, words in (
+    for who, name, signer, complaint in (
         (other, "mill", other, "taken"),
         (other, "admin", other, "taken"),
         (other, "Mill", other, "letters"),
@@ -91,7 +91,7 @@ async def test_aliases_cannot_be_squatted(at: Any) -> None:
         (owner, "free", owner, "too many"),
         (stranger, "free", stranger, "Only members"),
     ):
-        with pytest.raises(PeerError, match=words):
+        with pytest.raises(PeerError, match=complaint):
             await register(who, name, signer)
     with pytest.raises(PeerError, match="not yours"):
         await other.ask("room.revokeAlias", "mill")

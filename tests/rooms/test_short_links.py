@@ -43,7 +43,7 @@ async def invite(at: Any, host: Service, **options: Any) -> Any:
 
 def reaches(service: Service, state: str) -> Any:
     async def is_so() -> bool:
-        return [each["state"] for each in await call(service, "invite.requests")] == [state]
+        return [request["state"] for request in await call(service, "invite.requests")] == [state]
 
     return is_so
 
@@ -66,14 +66,14 @@ async def test_a_faster_stranger_gets_nothing(at: Any, peer: Any, until: Any, mo
         code = (await call(ben, "lichen.join", link, True))["code"]
         assert (await call(ben, "lichen.join", link, True))["code"] == code
         rows = await call(ana, "invite.requests")
-        assert [each["peer"] for each in rows if each["code"] == code] == [ben.keyring.id]
+        assert [row["peer"] for row in rows if row["code"] == code] == [ben.keyring.id]
         assert (ana.store.log.count(), ben.store.log.count()) == (published, 0)
         await call(ana, "invite.confirm", code.replace("-", " "))
         await until(reaches(ben, "confirmed"))
         await until(reaches(eve, "refused"))
         circles = ben.peer_for("").circles
-        await until(lambda: (found := circles.get(circle.key)) and ben.keyring.id in found.members)
-        assert [bool(at.db.members.role(each.keyring.id)) for each in (ben, eve)] == [True, False]
+        await until(lambda: (state := circles.get(circle.key)) and ben.keyring.id in state.members)
+        assert [bool(at.db.members.role(guest.keyring.id)) for guest in (ben, eve)] == [True, False]
         assert (ana.context.relation(eve.keyring.id), eve.store.log.count()) == (None, 0)
         with pytest.raises(ApiError, match="already used"):
             await call(eve, "lichen.join", link)
@@ -97,14 +97,14 @@ async def test_a_name_from_a_private_circle_is_not_sent_to_a_friend(at: Any, pee
         await call(ben, "circles.create", {"name": "Lane", "private": True})
         await call(ben, "circles.setProfile", {"circle": "Lane", "name": "Ben Okafor"})
         await call(ben, "lichen.join", (await invite(at, ana))["short_link"])
-        assert [each["name"] for each in await call(ana, "invite.requests")] == [""]
+        assert [request["name"] for request in await call(ana, "invite.requests")] == [""]
 
 
 async def test_a_guest_cannot_change_the_feed_after_seeing_the_nonce(at: Any, peer: Any) -> None:
     async with peer("ana") as ana:
-        made = await invite(at, ana)
+        invitation = await invite(at, ana)
         links = FriendLinks.of(ana)
-        key = links.given[made["id"]].short.id
+        key = links.given[invitation["id"]].short.id
         await links.use(key, lab_feed_id(0), {"commitment": short_links.commitment_to("nonce")})
         with pytest.raises(ApiError, match="refused"):
             await links.use(key, lab_feed_id(1), {"nonce": "nonce"})
@@ -112,8 +112,8 @@ async def test_a_guest_cannot_change_the_feed_after_seeing_the_nonce(at: Any, pe
 
 async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) -> None:
     async with peer("ana") as ana, peer("ben") as ben:
-        made, links = await invite(at, ana), FriendLinks.of(ana)
-        key = links.given[made["id"]].short.id
+        invitation, links = await invite(at, ana), FriendLinks.of(ana)
+        key = links.given[invitation["id"]].short.id
 
         async def ask(number: int) -> None:
             feed = lab_feed_id(number)
@@ -127,19 +127,19 @@ async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) ->
         for number in range(friend_links.REQUESTS_MAX):
             await ask(number)
         with pytest.raises(ApiError, match="Too many people"):
-            await call(ben, "lichen.join", made["short_link"])
+            await call(ben, "lichen.join", invitation["short_link"])
         await ana.publish([{"type": "contact", "contact": lab_feed_id(0), "blocking": True}])
         await ask(9)
         rows = await call(ana, "invite.requests")
         assert len(rows) == friend_links.REQUESTS_MAX
-        assert all(len(each["name"]) <= 60 and each["name"].isprintable() for each in rows)
+        assert all(len(row["name"]) <= 60 and row["name"].isprintable() for row in rows)
 
         await call(ana, "invite.refuse", rows[0]["code"])
         for number in range(friend_links.ATTEMPTS_MAX - friend_links.REQUESTS_MAX - 2):
             await links.use(key, lab_feed_id(1), {"commitment": f"guess {number}"})
         with pytest.raises(ApiError, match="too many"):
             await ask(10)
-        assert (await call(ben, "lichen.join", made["link"]))["kind"] == "friend"
+        assert (await call(ben, "lichen.join", invitation["link"]))["kind"] == "friend"
         assert await call(ana, "invite.requests") == []
         assert (await call(ana, "invite.list"))[0]["short_link"] == ""
 
@@ -152,8 +152,8 @@ async def test_the_long_form_is_the_fallback(
         first, over_quota = await invite(at, ana), await call(ana, "invite.friend")
         monkeypatch.undo()
         monkeypatch.delitem(calls.METHODS, ("room", "storeLink"))
-        for made in (over_quota, await call(ana, "invite.friend")):
-            assert (made["short_link"], made["link"][:4]) == ("", "ssb:")
+        for invitation in (over_quota, await call(ana, "invite.friend")):
+            assert (invitation["short_link"], invitation["link"][:4]) == ("", "ssb:")
         at.db.members.remove(ana.keyring.id)
         with pytest.raises(ApiError, match="not known here"):
             await call(ana, "invite.preview", first["short_link"])
@@ -193,14 +193,14 @@ async def test_the_page_and_the_room_reveal_nothing(at: Any, peer: Any) -> None:
 async def test_the_room_does_not_learn_the_other_addresses(at: Any, peer: Any) -> None:
     async def addresses_in(text: str) -> list[str]:
         link: Any = await join.open_invite(ana, join.read_invite(text))
-        return [each.partition(":")[0] for each in link.friend.address.split(";")]
+        return [address.partition(":")[0] for address in link.friend.address.split(";")]
 
     async with peer("ana") as ana:
         Reach.of(ana).addresses.offer(ana.addresses())
-        made = await invite(at, ana)
-        assert await addresses_in(made["link"]) == ["net", "tunnel"]
-        assert await addresses_in(made["short_link"]) == ["tunnel"]
-        made = await call(ana, "invite.friend", {"room": next(iter(ana.rooms.joined))})
-        assert await addresses_in(made["link"]) == ["tunnel"]
-        made = await call(ana, "invite.friend", {"direct": True})
-        assert (await addresses_in(made["link"]), made["short_link"]) == (["net"], "")
+        invitation = await invite(at, ana)
+        assert await addresses_in(invitation["link"]) == ["net", "tunnel"]
+        assert await addresses_in(invitation["short_link"]) == ["tunnel"]
+        invitation = await call(ana, "invite.friend", {"room": next(iter(ana.rooms.joined))})
+        assert await addresses_in(invitation["link"]) == ["tunnel"]
+        invitation = await call(ana, "invite.friend", {"direct": True})
+        assert (await addresses_in(invitation["link"]), invitation["short_link"]) == (["net"], "")

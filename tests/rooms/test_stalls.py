@@ -59,23 +59,25 @@ async def test_an_answer_to_the_room_counts_after_a_stall(at: Any, stalls: Stall
 async def test_a_tunnel_is_not_blamed_while_another_has_paused_their_room(
     at: Any, stalls: Stalls, open_peer: Callable[..., Any], until: Any
 ) -> None:
-    async with open_peer("one") as one, open_peer("other") as other:
-        for peer in (one, other):
+    async with open_peer("one") as caller, open_peer("other") as callee:
+        for peer in (caller, callee):
             at.db.members.add(peer.keyring.id)
             await OfflineClient(peer).call("lichen.join", at.site.address)
-        await OfflineClient(other).call(
-            "publish", {"type": "contact", "contact": one.keyring.id, "following": True}
+        await OfflineClient(callee).call(
+            "publish", {"type": "contact", "contact": caller.keyring.id, "following": True}
         )
-        await until(lambda: other.keyring.id in one.shell.core.room(at.site.id).attendants)
-        await until(lambda: one.keyring.id in other.shell.core.wanted())
-        await OfflineClient(one).call("conn.connect", tunnel_address(at.site.id, other.keyring.id))
-        holder = one.shell.relays.open(at.site.id, ("tunnel", "endpoints"), CallKind.SOURCE)
+        await until(lambda: callee.keyring.id in caller.shell.core.room(at.site.id).attendants)
+        await until(lambda: caller.keyring.id in callee.shell.core.wanted())
+        await OfflineClient(caller).call(
+            "conn.connect", tunnel_address(at.site.id, callee.keyring.id)
+        )
+        holder = caller.shell.relays.open(at.site.id, ("tunnel", "endpoints"), CallKind.SOURCE)
         holder.on_event = lambda _event: None
         holder.hold_back(is_held=True)
-        question = asyncio.create_task(one.shell.relays.ask(at.site.id, ("room", "metadata")))
-        one.shell.deliver(events.Resumed())
+        question = asyncio.create_task(caller.shell.relays.ask(at.site.id, ("room", "metadata")))
+        caller.shell.deliver(events.Resumed())
         await listen_for(stalls, 2 * node_limits.ANSWER_S_MAX)
         holder.drop()
         assert "name" in await question
-        await until(lambda: one.shell.core.is_reached(other.keyring.id))
-        assert "no-answer" not in one.shell.close_reasons
+        await until(lambda: caller.shell.core.is_reached(callee.keyring.id))
+        assert "no-answer" not in caller.shell.close_reasons

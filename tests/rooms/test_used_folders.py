@@ -103,8 +103,8 @@ def test_the_commands_name_the_wait_until_it_is_over(old: LichenRoom) -> None:
             assert "This id is not" not in done.stderr
         wait_until(lambda: "health-failing" in old.printed)
         assert old.printed.count(remedy) == 1
-        shown = run_command(old.home, "allow-publishing").stderr
-        assert f"message number 1, with the id {FIRST.key}" in shown
+        stderr = run_command(old.home, "allow-publishing").stderr
+        assert f"message number 1, with the id {FIRST.key}" in stderr
         run_command(old.home, "allow-publishing", SENTENCES["guard"])
         wait_until(lambda: not run_command(old.home, "pub", "status").stderr)
         assert members(old) == [MEMBER]

@@ -26,7 +26,7 @@ async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
     browser = at.browser()
     code = at.db.invites.create(at.site.id)
     answers = await asyncio.gather(*(claim(browser, code) for _ in range(30)))
-    assert [each["status"] for each in answers].count("successful") == 1
+    assert [answer["status"] for answer in answers].count("successful") == 1
     (winner,) = at.db.members.all()
     assert (await claim(browser, code, winner.id))["multiserverAddress"] == at.site.address
 
@@ -60,21 +60,21 @@ async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
     good = invites.create(at.site.id)
     revoked = invites.create(banned.id)
     at.db.members.ban(banned.id)
-    for code, words in (
+    for code, complaint in (
         (invites.create(at.site.id, days=-1), "expired"),
         (revoked, "revoked"),
         (good[:-3], "incomplete"),
         ("0" * 64, "not known"),
     ):
-        assert words in (await claim(browser, code))["error"]
-        assert words in (await browser.get(at.site.invite_link(code))).text
+        assert complaint in (await claim(browser, code))["error"]
+        assert complaint in (await browser.get(at.site.invite_link(code))).text
     for body in (b"", b"[]", b"\xff", b'{"x":' + b"[" * 50_000, bytes(200_000)):
         assert (await browser.post("/invite/consume", content=body)).status_code == 400
     assert "banned" in (await claim(browser, good, banned.id))["error"]
     assert "not a feed id" in (await claim(browser, good, "@short"))["error"]
     at.db.settings.change({"members": 0})
     assert "full" in (await claim(browser, good))["error"]
-    assert [each.uses for each in invites.all()] == [1]
+    assert [invite.uses for invite in invites.all()] == [1]
 
 
 async def test_public_invites_are_bounded_and_end_with_the_mode(at: Any, monkeypatch: Any) -> None:
@@ -84,7 +84,7 @@ async def test_public_invites_are_bounded_and_end_with_the_mode(at: Any, monkeyp
     browser = at.browser()
     as_json = {"accept": "application/json"}
     answers = [await browser.post("/create-invite", headers=as_json) for _ in range(4)]
-    assert [each.status_code for each in answers] == [200, 200, 200, 429]
+    assert [answer.status_code for answer in answers] == [200, 200, 200, 429]
     assert answers[0].json()["url"].startswith(f"{at.site.url}/join?invite=")
     assert len(at.db.invites.all()) == 2
     at.db.settings.change({"mode": "community"})

@@ -64,84 +64,96 @@ def contents(target: str, turn: int) -> list[dict[str, object]]:
 def truths(author: MakeAuthor) -> list[Feeds]:
     """For every place in a feed three feeds, as their authors signed them."""
     thief = author(30).identity
-    made: list[Feeds] = []
-    for place in range(LENGTH):
+    feeds_by_position: list[Feeds] = []
+    for position in range(LENGTH):
         feeds: Feeds = []
         for turn in range(3):
-            who = author(31 + 3 * place + turn)
+            who = author(31 + 3 * position + turn)
             feeds.append(who.write(*contents(who.id, turn)))
-            twin = who.again_from(place)
+            twin = who.again_from(position)
             twin.identity = Identity(who.id, thief.secret)
-            twin.posts(LENGTH - place)
+            twin.posts(LENGTH - position)
             FORGED[who.id] = twin.sent
-        made.append(feeds)
-    return made
+        feeds_by_position.append(feeds)
+    return feeds_by_position
 
 
 # What a relay does to a feed. Each gets the messages in order, a place and another feed.
 
 
-def replace(feed: list[RawMessage], place: int, data: bytes) -> list[RawMessage]:
-    old = feed[place]
-    return [*feed[:place], RawMessage(old.author, old.sequence, data), *feed[place + 1 :]]
+def replace(feed: list[RawMessage], position: int, data: bytes) -> list[RawMessage]:
+    old = feed[position]
+    return [*feed[:position], RawMessage(old.author, old.sequence, data), *feed[position + 1 :]]
 
 
-def swap(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
+def swap(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> list[RawMessage]:
     feed = [*feed]
-    feed[place], feed[place - 1] = feed[place - 1], feed[place]
+    feed[position], feed[position - 1] = feed[position - 1], feed[position]
     return feed
 
 
-def drop(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    return [*feed[:place], *feed[place + 1 :]]
+def drop(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> list[RawMessage]:
+    return [*feed[:position], *feed[position + 1 :]]
 
 
-def repeat(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    return [*feed, *feed[:place]]
+def repeat(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> list[RawMessage]:
+    return [*feed, *feed[:position]]
 
 
-def alter(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    return replace(feed, place, feed[place].data.replace(b'"timestamp":15', b'"timestamp":16'))
+def alter(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> list[RawMessage]:
+    return replace(
+        feed, position, feed[position].data.replace(b'"timestamp":15', b'"timestamp":16')
+    )
 
 
-def splice(feed: list[RawMessage], place: int, other: list[RawMessage]) -> list[RawMessage]:
+def splice(feed: list[RawMessage], position: int, other: list[RawMessage]) -> list[RawMessage]:
     """Another author's message in its place, under the name of this one."""
-    author = feed[place].author.encode()
-    return replace(feed, place, other[place].data.replace(other[place].author.encode(), author))
+    author = feed[position].author.encode()
+    return replace(
+        feed, position, other[position].data.replace(other[position].author.encode(), author)
+    )
 
 
-def mix(feed: list[RawMessage], place: int, other: list[RawMessage]) -> list[RawMessage]:
-    return [*feed[:place], other[place], *feed[place:]]
+def mix(feed: list[RawMessage], position: int, other: list[RawMessage]) -> list[RawMessage]:
+    return [*feed[:position], other[position], *feed[position:]]
 
 
-def break_signature(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> Any:
-    data = feed[place].data
+def break_signature(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> Any:
+    data = feed[position].data
     start = data.index(b'"signature":"') + len(b'"signature":"')
     letter = b"B" if data[start : start + 1] == b"A" else b"A"
-    return replace(feed, place, data[:start] + letter + data[start + 1 :])
+    return replace(feed, position, data[:start] + letter + data[start + 1 :])
 
 
-def lower(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    return replace(feed, place, lowered(feed[place].data))
+def lower(feed: list[RawMessage], position: int, _other: list[RawMessage]) -> list[RawMessage]:
+    return replace(feed, position, lowered(feed[position].data))
 
 
 def lower_all(feed: list[RawMessage], _place: int, _other: list[RawMessage]) -> list[RawMessage]:
     return [RawMessage(m.author, m.sequence, lowered(m.data)) for m in feed]
 
 
-def raise_words(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    data = feed[place].data.replace(b"plain", raised("plain").encode())
-    return replace(feed, place, data)
+def raise_words(
+    feed: list[RawMessage], position: int, _other: list[RawMessage]
+) -> list[RawMessage]:
+    data = feed[position].data.replace(b"plain", raised("plain").encode())
+    return replace(feed, position, data)
 
 
-def swallow_block(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    data = feed[place].data.replace(b'"blocking"', f'"blockin{raised("g")}"'.encode())
-    return replace(feed, place, data)
+def swallow_block(
+    feed: list[RawMessage], position: int, _other: list[RawMessage]
+) -> list[RawMessage]:
+    data = feed[position].data.replace(b'"blocking"', f'"blockin{raised("g")}"'.encode())
+    return replace(feed, position, data)
 
 
-def hide_contact(feed: list[RawMessage], place: int, _other: list[RawMessage]) -> list[RawMessage]:
-    data = feed[place].data.replace(b'"type":"contact"', f'"type":"contac{raised("t")}"'.encode())
-    return replace(feed, place, data)
+def hide_contact(
+    feed: list[RawMessage], position: int, _other: list[RawMessage]
+) -> list[RawMessage]:
+    data = feed[position].data.replace(
+        b'"type":"contact"', f'"type":"contac{raised("t")}"'.encode()
+    )
+    return replace(feed, position, data)
 
 
 def forge_end(feed: list[RawMessage], _place: int, _other: list[RawMessage]) -> list[RawMessage]:
@@ -201,10 +213,10 @@ def test_each_lie_at_each_place(
 ) -> None:
     if elsewhere:
         chain_elsewhere(store)
-    for place in range(1, LENGTH):
-        truth = truths[place]
+    for position in range(1, LENGTH):
+        truth = truths[position]
         feed = truth[1]
-        deliver(store, act(feed, place, truth[2]), size, together=size == 3)
+        deliver(store, act(feed, position, truth[2]), size, together=size == 3)
         check_log(store, truth)
         store.wait_audited().result(10)
         assert store.log.unaudited_count() == 0
@@ -237,9 +249,9 @@ def test_many_lies_at_once(
     """Several lies and feeds in one stream, honest peers beside; in the end it is the truth."""
     truth = truths[lies[0][1] if lies else 1]
     feeds = [[*feed] for feed in truth]
-    for act, place, which in lies:
-        if len(feeds[which]) > place:
-            feeds[which] = act(feeds[which], place, truth[(which + 1) % 3])
+    for act, position, which in lies:
+        if len(feeds[which]) > position:
+            feeds[which] = act(feeds[which], position, truth[(which + 1) % 3])
     queues = [[*feed] for feed in (*feeds, *truth)]
     mixed: list[RawMessage] = []
     while any(queues):

@@ -66,11 +66,13 @@ def rows(store: Store) -> list[tuple[Any, ...]]:
         db.close()
 
 
-def liars_feed(author: MakeAuthor, place: int, count: int) -> list[RawMessage]:
+def liars_feed(author: MakeAuthor, sequence: int, count: int) -> list[RawMessage]:
     """A feed with an unbroken chain, in which one message was never signed by its author."""
     liar = author(7)
     liar.identity = Liar(liar.identity.id, liar.identity.secret)
-    texts = ["unsigned" if number == place else f"text {number}" for number in range(1, count + 1)]
+    texts = [
+        "unsigned" if number == sequence else f"text {number}" for number in range(1, count + 1)
+    ]
     sent: list[RawMessage] = liar.write(*({"type": "post", "text": text} for text in texts))
     return sent
 
@@ -148,7 +150,7 @@ def test_a_contact_is_verified_only_once(
     sent = author(1).write(post, {"type": "contact"}, post | {"text": "\u00e9"}, post, post)
     chain_first(store, sent)
     audit(store)
-    assert sorted(verified) == sorted(each.data for each in sent)
+    assert sorted(verified) == sorted(message.data for message in sent)
 
 
 @pytest.mark.usefixtures("paused")
@@ -277,7 +279,7 @@ def test_the_audit_does_not_starve(
     ada = author(1)
     chain_first(store, ada.posts(300))
     wait_for(lambda: len(news) == 2)
-    assert [each.feeds for each in news] == [((ada.id, 256),), ((ada.id, 300),)]
+    assert [report.feeds for report in news] == [((ada.id, 256),), ((ada.id, 300),)]
 
 
 def test_the_audit_makes_way_for_a_sync_and_not_for_a_message_now_and_then(
@@ -305,7 +307,7 @@ def wait_for(holds: Callable[[], bool]) -> None:
 
 def test_news_come_after_the_writing(open_store: OpenStore, author: MakeAuthor) -> None:
     news: list[Any] = []
-    store = open_store(on_audit=lambda each: news.append((each, rows(store))))
+    store = open_store(on_audit=lambda report: news.append((report, rows(store))))
     ada = author(1)
     chain_first(store, ada.posts(5))
     audit(store)
@@ -323,8 +325,8 @@ def test_an_own_feed_from_elsewhere_is_not_built_on_before_its_audit(
         with pytest.raises(OwnFeedUnaudited):
             store.publish([b'{"type":"post"}'], ada.identity, 1.6e12).result(10)
     audit(store)
-    (made,) = store.publish([b'{"type":"post"}'], ada.identity, 1.6e12).result(10)
-    assert made.sequence == 6
+    (message,) = store.publish([b'{"type":"post"}'], ada.identity, 1.6e12).result(10)
+    assert message.sequence == 6
 
 
 # Invalid signatures
@@ -355,7 +357,7 @@ def test_a_false_signature_ends_the_feed_before_it(
     folded(store)
     store.local.end_run().result(10)
     audit(store)
-    assert [each for each in news if isinstance(each, ForgeryFound)] == [
+    assert [report for report in news if isinstance(report, ForgeryFound)] == [
         ForgeryFound(bad[0].author, place, FORGER)
     ]
     expected = {ada.id: 2 + more, **({bad[0].author: place - 1} if place > 1 else {})}
@@ -364,8 +366,8 @@ def test_a_false_signature_ends_the_feed_before_it(
     held = store.log.run(bad[0].author, 1, 1000, 10**7)
     assert [m.data for m in held] == [m.data for m in bad[: place - 1]]
 
-    shown = folded(store)
-    assert len(shown[0]) == 1 + more + place
+    view_rows = folded(store)
+    assert len(view_rows[0]) == 1 + more + place
     again = store.ingest(bad[place - 1 :]).result(10)
     assert again.rejected[0].reason is Reason.SIGNATURE
     last_no = store.log.last_no
@@ -374,11 +376,11 @@ def test_a_false_signature_ends_the_feed_before_it(
     store = open_store(on_notice=notices.append)
     assert store.log.last_no == last_no
     assert not store.local.guard().is_guarded
-    assert folded(store) == shown
+    assert folded(store) == view_rows
     store.ingest(ada.posts(1)).result(10)
     assert store.log.at(ada.id, 3 + more).received_no == last_no + 1
     assert len(folded(store)[0]) == 2 + more + place
-    assert not [words for words in notices if "disagrees" in words or "not the one" in words]
+    assert not [notice for notice in notices if "disagrees" in notice or "not the one" in notice]
 
 
 @pytest.mark.usefixtures("paused", "hurried")
@@ -415,7 +417,7 @@ def test_a_cut_that_is_interrupted_is_made_later(
     audit(store)
     assert store.log.clock() == {bad[0].author: 4}
     assert len(folded(store)[0]) == 4
-    assert not [words for words in notices if "disagrees" in words], "it holds what will be left"
+    assert not [notice for notice in notices if "disagrees" in notice], "it holds what will be left"
 
 
 @pytest.mark.usefixtures("paused", "hurried")
@@ -449,9 +451,9 @@ def test_an_audit_that_cannot_be_written_down_is_reported(
     assert store.trouble is None
 
 
-def fail_with(fault: type[Exception]) -> Callable[..., None]:
+def fail_with(error_type: type[Exception]) -> Callable[..., None]:
     def fail(*_args: Any, **_named: Any) -> None:
-        raise fault
+        raise error_type
 
     return fail
 

@@ -78,10 +78,10 @@ def test_kill_in_the_middle_of_writing(tmp_path: Path, author: Callable[[int], A
             assert writer.stdout is not None
             assert writer.stdout.readline() == ("unclean\n" if round_no else "clean\n")
             for number, line in enumerate(writer.stdout):
-                word, _, count = line.strip().partition(" ")
-                assert word != "end", "the writer was not killed in time"
-                own = int(count) if word == "own" else own
-                others = int(count) if word == "others" else others
+                label, _, count = line.strip().partition(" ")
+                assert label != "end", "the writer was not killed in time"
+                own = int(count) if label == "own" else own
+                others = int(count) if label == "others" else others
                 if number == 9 + round_no:
                     writer.kill()
                     break

@@ -212,10 +212,10 @@ def test_in_a_sync_the_waits_of_a_page_share_one_slice_but_miss_no_own_message(
 ) -> None:
     for name, value in {"NEWEST_ROWS": 1, "STRETCH_ROWS": 2, "RECENT_S": 1e6}.items():
         monkeypatch.setattr(f"lichen.store.store.{name}", value)
-    one = Numbers("one")
-    other = Numbers("other")
+    first_view = Numbers("one")
+    second_view = Numbers("other")
     anna = author(1)
-    store = open_store(views=[one, other])
+    store = open_store(views=[first_view, second_view])
     store.is_receiving = lambda: True
     store.hold_folding()
     for name in ("one", "other"):
@@ -223,7 +223,7 @@ def test_in_a_sync_the_waits_of_a_page_share_one_slice_but_miss_no_own_message(
         store.wait_newest(name).result(10)
     store.publish([b'{"type":"post"}'], author(2).identity, 1.7e12).result(10)
     store.wait_newest("one").result(10)
-    assert one.given == other.given == [5, 11]
+    assert first_view.given == second_view.given == [5, 11]
 
 
 @pytest.mark.usefixtures("paused_audit")

@@ -15,7 +15,7 @@ from lichen.store.store import Store
 from lichen.system.files import copy_file, flush_file, flush_folder, link_or_copy, make_folder
 
 F_FULLFSYNC = 51
-"""Its number on macOS."""
+"""The number of this ``fcntl`` command on macOS."""
 
 
 class Flushes:
@@ -116,10 +116,10 @@ def test_without_hard_links_there_is_a_copy(
     assert not new.samefile(old)
     assert new.read_bytes() == old.read_bytes()
     assert has_mode(new, 0o600)
-    for path, fault in ((old, FileExistsError), (tmp_path / "none", FileNotFoundError)):
-        with pytest.raises(fault):
+    for path, error_type in ((old, FileExistsError), (tmp_path / "none", FileNotFoundError)):
+        with pytest.raises(error_type):
             copy_file(path, new)
-        with pytest.raises(fault):
+        with pytest.raises(error_type):
             link_or_copy(path, new)
 
 
@@ -183,7 +183,7 @@ def test_sqlite_flushes_own_messages_and_the_guard_wholly(
     ],
 )
 def test_a_disk_without_locks_is_named_and_not_called_damaged(error: Exception) -> None:
-    fault = opening_error(Path("/net/log.db"), error)
-    assert isinstance(fault, NotWritable)
-    assert NO_LOCKS in str(fault)
-    assert "--home" in fault.hint
+    diagnosis = opening_error(Path("/net/log.db"), error)
+    assert isinstance(diagnosis, NotWritable)
+    assert NO_LOCKS in str(diagnosis)
+    assert "--home" in diagnosis.hint

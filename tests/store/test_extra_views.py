@@ -178,7 +178,7 @@ class Peer:
 
 def folded_at_once(log: Log, keys: frozenset[int]) -> list[dict[str, list[Any]]]:
     every = (1, log.last_no)
-    found = []
+    tables_by_file = []
     for views, rows in (
         (base_views(), log_rows(log, every, None).result()),
         ([Opened(), Texts()], opened(log, every, keys)),
@@ -190,10 +190,10 @@ def folded_at_once(log: Log, keys: frozenset[int]) -> list[dict[str, list[Any]]]
                 view.fold(db, [row for row in rows if types is None or row.type in types])
             names = db.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall()
             names.append(("messages",))
-            found.append(
+            tables_by_file.append(
                 {name: sorted(db.execute(f"SELECT * FROM {name}").fetchall()) for (name,) in names}
             )
-    return found
+    return tables_by_file
 
 
 @pytest.fixture(scope="module")
@@ -386,12 +386,12 @@ def test_nearest_people_come_first_in_extra_files(
     me = author(1)
     friend = author(2)
     stranger = author(3)
-    asked: list[Interval] = []
+    intervals: list[Interval] = []
 
     def note(
         log: Log, interval: Interval, types: Sequence[str] | None, _skipped: object
     ) -> Future[list[FoldRow]]:
-        asked.append(interval)
+        intervals.append(interval)
         return log_rows(log, interval, types)
 
     store = open_store(**extra_files(note, Opened()))
@@ -404,4 +404,4 @@ def test_nearest_people_come_first_in_extra_files(
     store.contacts()
     store.hold_folding(False)
     store.wait_folded("opened").result(10)
-    assert asked == [(21, 30), (11, 20), (41, 50), (31, 40), (1, 10)]
+    assert intervals == [(21, 30), (11, 20), (41, 50), (31, 40), (1, 10)]

@@ -165,15 +165,15 @@ def test_readers_see_rows_and_note_of_them_together(
     class Watching(Diary):
         def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
             super().fold(db, rows)
-            ((shown,),) = store.views.read("SELECT count(*) FROM diary")
-            progress = {each.name: each.folded for each in store.views.progress()}
-            seen.append((int(str(shown)), progress["diary"]))
+            ((row_count,),) = store.views.read("SELECT count(*) FROM diary")
+            progress = {view.name: view.folded for view in store.views.progress()}
+            seen.append((int(str(row_count)), progress["diary"]))
 
     store = held(open_store, Watching())
     store.ingest(author(1).posts(60)).result(10)
     fold(store)
-    assert all(shown == folded for shown, folded in seen)
-    assert [shown for shown, _ in seen] == [0] * 4 + [20] * 4 + [40] * 4
+    assert all(row_count == folded for row_count, folded in seen)
+    assert [row_count for row_count, _ in seen] == [0] * 4 + [20] * 4 + [40] * 4
 
 
 def test_error_costs_what_was_not_written_and_nothing_else(
@@ -204,7 +204,7 @@ def test_rate_is_reported_while_there_is_something_to_fold(
         def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
             super().fold(db, rows)
             now[0] += 1.0
-            (pace,) = [each for each in store.views.progress() if each.name == "diary"]
+            (pace,) = [view for view in store.views.progress() if view.name == "diary"]
             paces.append((pace.folded, pace.rate, pace.left_s))
 
     store = held(open_store, Slow())
@@ -213,7 +213,7 @@ def test_rate_is_reported_while_there_is_something_to_fold(
     # One slice a second: told from the second written one on, and the time goes on meanwhile.
     assert paces[:2] == [(0, 0.0, None), (10, 0.0, None)]
     assert paces[3] == (30, pytest.approx(20 / 3, abs=0.1), pytest.approx(1.5, abs=0.1))
-    (done,) = [each for each in store.views.progress() if each.name == "diary"]
+    (done,) = [view for view in store.views.progress() if view.name == "diary"]
     assert (done.folded, done.rate, done.left_s) == (40, 0.0, None)
 
 
@@ -232,7 +232,7 @@ def test_no_time_is_reported_while_the_log_grows(monkeypatch: pytest.MonkeyPatch
     assert left_s(200, 20_000) is None
     assert left_s(300, 30_000) is None
     # The estimate returns ten seconds after the growth, and small growth does not matter.
-    assert [left_s(400 + 100 * each, 30_000 + each) for each in range(8)] == [None] * 8
+    assert [left_s(400 + 100 * step, 30_000 + step) for step in range(8)] == [None] * 8
     assert left_s(1_200, 30_008) == pytest.approx(288, abs=1)
 
 

@@ -66,8 +66,8 @@ def row(number: int, feed: FeedId, content: Any, group: Group | None = GROUP) ->
 
 
 def tips(*numbers: int) -> Tips:
-    named: list[MsgId] = [KEYS[number] for number in numbers]
-    return Tips(named, named)
+    keys: list[MsgId] = [KEYS[number] for number in numbers]
+    return Tips(keys, keys)
 
 
 POST: dict[str, Any] = {"type": "post", "text": "hi"}
@@ -110,10 +110,10 @@ def test_what_is_asked_of_the_tables() -> None:
 
 
 def test_groups_are_asked_by_index() -> None:
-    asked: list[str] = []
+    queries: list[str] = []
     tables: Any = Tables(ROWS)
     read = tables.read
-    tables.read = lambda sql, bindings=(): (asked.append(sql), read(sql, bindings))[1]
+    tables.read = lambda sql, bindings=(): (queries.append(sql), read(sql, bindings))[1]
     test_questions = (
         lambda: answers_of(tables, ME),
         lambda: offers(tables, 9),
@@ -122,8 +122,8 @@ def test_groups_are_asked_by_index() -> None:
     )
     for ask in test_questions:
         ask()
-    assert len(asked) == 4
-    for sql in asked:
+    assert len(queries) == 4
+    for sql in queries:
         plan = [str(step[3]) for step in read(f"EXPLAIN QUERY PLAN {sql}", apsw._null_bindings)]
         scans = [step for step in plan if step.startswith("SCAN") and "VIRTUAL" not in step]
         assert scans == [], sql

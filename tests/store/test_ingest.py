@@ -148,12 +148,12 @@ def test_fork_is_proved_and_ends_the_feed(
     twin = ada.again_from(1)
     twin.write({"type": "post", "text": "from the old machine"})
     ours = ada.sent
-    theirs = twin.sent
+    twin_messages = twin.sent
     if together:
-        (result,) = ingest_together(store, [*ours, theirs[1], *ada.posts(1), *bob.posts(1)])
+        (result,) = ingest_together(store, [*ours, twin_messages[1], *ada.posts(1), *bob.posts(1)])
     else:
         ingest(store, *ours)
-        result = ingest(store, theirs[1], *ada.posts(1), *bob.posts(1))
+        result = ingest(store, twin_messages[1], *ada.posts(1), *bob.posts(1))
     (proof,) = result.forks
     assert (proof.first, proof.second) == (ada.messages[1], twin.messages[1])
     assert reasons(result) == [(4, Reason.FORKED)]
@@ -162,10 +162,10 @@ def test_fork_is_proved_and_ends_the_feed(
 
     store = open_store()
     assert store.log.forked() == {ada.id}
-    kept = store.log.fork(ada.id)
-    assert kept is not None
-    assert (kept.first, kept.second) == (ada.messages[1].data, twin.messages[1].data)
-    again = ingest(store, theirs[1], ada.sent[3], ours[2])
+    fork = store.log.fork(ada.id)
+    assert fork is not None
+    assert (fork.first, fork.second) == (ada.messages[1].data, twin.messages[1].data)
+    again = ingest(store, twin_messages[1], ada.sent[3], ours[2])
     assert reasons(again) == [(2, Reason.FORKED), (4, Reason.FORKED)]
     assert again.duplicates == ((ada.id, 3),)
     assert again.forks == ()
@@ -216,7 +216,7 @@ def test_nothing_keeps_what_was_decided(store: Store, author: MakeAuthor) -> Non
     gc.disable()
     try:
         decide([claim], {"classic": ClassicFormat()}, store._log_writer, threads)
-        assert not [each for each in gc.get_objects() if isinstance(each, BatchAnswer)]
+        assert not [tracked for tracked in gc.get_objects() if isinstance(tracked, BatchAnswer)]
     finally:
         gc.enable()
         threads.close()

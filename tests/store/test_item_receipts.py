@@ -9,7 +9,7 @@ from lichen.store.maintenance.repair import note_changed_log
 
 
 def receipts_at(*times_ms: float) -> dict[str, ItemReceipt]:
-    return {str(n): ItemReceipt("", n, MsgId(""), each) for n, each in enumerate(times_ms)}
+    return {str(n): ItemReceipt("", n, MsgId(""), time_ms) for n, time_ms in enumerate(times_ms)}
 
 
 def test_receipts_are_deleted_in_batches() -> None:

@@ -215,11 +215,13 @@ def test_marks_of_threads_read_longest_ago_are_evicted(
         store.local.read_marks.mark_read(thread, 3)
     store.local.read_marks.mark_read(THREADS[0], 4)
     store.local.read_marks.mark_read(THREADS[10], 3).result(10)
-    kept = [THREADS[0], *THREADS[6:11]]
-    assert [thread for thread in THREADS if store.local.read_marks.read_to(thread)] == sorted(kept)
+    survivors = [THREADS[0], *THREADS[6:11]]
+    assert [thread for thread in THREADS if store.local.read_marks.read_to(thread)] == sorted(
+        survivors
+    )
     store.close()
     local = open_store().local
-    assert [thread for thread in THREADS if local.read_marks.read_to(thread)] == sorted(kept)
+    assert [thread for thread in THREADS if local.read_marks.read_to(thread)] == sorted(survivors)
 
 
 def test_marks_mean_nothing_in_another_log(

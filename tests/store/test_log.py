@@ -40,8 +40,8 @@ def test_message_is_found_by_id_and_by_place(store: Store, author: MakeAuthor) -
 def test_pattern_of_a_type_fits_no_other(kind: str) -> None:
     db = apsw.Connection(":memory:")
     for other in (kind, "post", "posts", "Post"):
-        asked = (orjson.dumps({"type": other}), type_pattern(kind))
-        assert db.execute("SELECT CAST(? AS TEXT) GLOB ?", asked).get == (other == kind)
+        bindings = (orjson.dumps({"type": other}), type_pattern(kind))
+        assert db.execute("SELECT CAST(? AS TEXT) GLOB ?", bindings).get == (other == kind)
 
 
 def test_run_gives_what_fits_and_always_one(store: Store, author: MakeAuthor) -> None:
@@ -104,8 +104,8 @@ def test_keys_that_begin_alike_are_distinguished(tmp_path: Path, author: MakeAut
         assert log.missing(keys) == log.missing(keys, after=2) == [keys[3]]
         assert log.ids_with_prefix(keys[0][:6], 9) == keys[:3]
         assert log.ids_with_prefix(keys[1], 9) == [keys[1]]
-        found = log.with_marks([message_mark(key) for key in keys])
-        assert {mark: stored.key for mark, stored in found.items()} == {
+        by_mark = log.with_marks([message_mark(key) for key in keys])
+        assert {mark: stored.key for mark, stored in by_mark.items()} == {
             message_mark(key): key for key in keys[:3]
         }
         assert [*log.with_keys(keys)] == keys[:3]

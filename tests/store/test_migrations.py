@@ -75,26 +75,26 @@ def contents(path: Path) -> dict[str, list[dict[str, Any]]]:
         for (name,) in db.execute("SELECT name FROM sqlite_schema WHERE type = 'table'")
         if not name.startswith("sqlite_")
     ]
-    found = {}
+    rows_by_table = {}
     for table in tables:
         names = [row[1] for row in db.execute(f"PRAGMA table_info({table})")]
         rows = db.execute(f"SELECT * FROM {table}").fetchall()
-        found[table] = [dict(zip(names, row, strict=True)) for row in rows]
-    found["format"] = [{"version": db.pragma("user_version")}]
+        rows_by_table[table] = [dict(zip(names, row, strict=True)) for row in rows]
+    rows_by_table["format"] = [{"version": db.pragma("user_version")}]
     db.close()
-    return found
+    return rows_by_table
 
 
 def columns(path: Path) -> set[tuple[str, str, str]]:
     """Return table, name and type of every column."""
     db = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
-    found = set(
+    declared = set(
         db.execute(
             "SELECT s.name, c.name, c.type FROM sqlite_schema s, pragma_table_info(s.name) c"
         )
     )
     db.close()
-    return found
+    return declared
 
 
 @pytest.mark.parametrize(("name", "version"), OLDER)

@@ -169,8 +169,8 @@ def test_damage_in_the_middle_is_found(
     store.close()
     path = tmp_path / "log.db"
     content = bytearray(path.read_bytes())
-    place = content.index(b"150 of 300")
-    page = place - place % LOG_SCHEMA.page_bytes
+    offset = content.index(b"150 of 300")
+    page = offset - offset % LOG_SCHEMA.page_bytes
     content[page : page + 8] = b"\xa5" * 8
     path.write_bytes(content)
     (tmp_path / "views.db").unlink()  # so that there is something to fold

@@ -33,7 +33,7 @@ def messages(tmp_path_factory: pytest.TempPathFactory, author: Any) -> list[Any]
     with gzip.open(folder / "corpus.jsonl.gz") as lines:
         texts = [line[70 : line.rindex(b',"timestamp":')] for line in lines]
     early = ada.write(*({"type": "post", "text": "first", "channel": "ferns"} for _ in range(4)))
-    keys = [each.key for each in ada.messages]
+    keys = [message.key for message in ada.messages]
 
     def revise(edited: str, deleted: str) -> list[Any]:
         edit = {"type": "edit", "original": edited, "text": "second"}
@@ -94,9 +94,11 @@ def expected(
 ) -> dict[str, list[Any]]:
     with monkeypatch.context() as patch:
         patch.setattr(engine, "prepare", lambda *_: None)
-        found = tables(filled(open_store, messages, directory=tmp_path / "alone", clock_ms=clock))
-    assert sum(word == "second" for word, *_ in found["of_search"]) == 2
-    return found
+        rows_by_table = tables(
+            filled(open_store, messages, directory=tmp_path / "alone", clock_ms=clock)
+        )
+    assert sum(word == "second" for word, *_ in rows_by_table["of_search"]) == 2
+    return rows_by_table
 
 
 def clock() -> float:
@@ -119,22 +121,22 @@ def test_folding_goes_on_when_the_worker_is_killed(
     expected: Any,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    told: list[str] = []
-    store = filled(open_store, messages, clock_ms=clock, on_notice=told.append)
+    notices: list[str] = []
+    store = filled(open_store, messages, clock_ms=clock, on_notice=notices.append)
     process = store.chainer._process
     assert process is not None
     process.send_signal(signal.SIGSTOP)
 
     def killing(*arguments: Any) -> Any:
-        asked = preparation.prepare(*arguments)
+        future = preparation.prepare(*arguments)
         if len(store._engine._asked) == 3:
             process.kill()
-        return asked
+        return future
 
     monkeypatch.setattr(engine, "prepare", killing)
     assert tables(store) == expected
     assert prepared == []
-    assert any("gone" in each for each in told)
+    assert any("gone" in notice for notice in notices)
 
 
 class Unknown(IndexView):
@@ -186,7 +188,7 @@ def test_a_message_whose_rows_cannot_be_written_is_set_aside(
     store.hold_folding(False)
     store.wait_folded().result(WAIT_S)
     assert prepared
-    assert [(each.count, each.fault) for each in store.views.set_aside()] == [(1, "ValueError")]
+    assert [(entry.count, entry.fault) for entry in store.views.set_aside()] == [(1, "ValueError")]
     assert store.views.read("SELECT count(*) FROM links") == [(499,)]
 
 

@@ -44,15 +44,19 @@ def publish(store: Store, somebody: Any, *texts: str, now_ms: float = NOW_MS) ->
 def test_messages_follow_each_other(open_store: Callable[[], Store], author: MakeAuthor) -> None:
     store = open_store()
     ada = author(1)
-    made = publish(store, ada, "one", "two") + publish(store, ada, "three", now_ms=NOW_MS - 5000)
-    assert [m.sequence for m in made] == [1, 2, 3]
-    assert [m.previous for m in made] == [None, made[0].key, made[1].key]
-    assert [stored.data for stored in store.log.run(ada.id, 1, 9, 10**6)] == [m.data for m in made]
+    messages = publish(store, ada, "one", "two") + publish(
+        store, ada, "three", now_ms=NOW_MS - 5000
+    )
+    assert [m.sequence for m in messages] == [1, 2, 3]
+    assert [m.previous for m in messages] == [None, messages[0].key, messages[1].key]
+    assert [stored.data for stored in store.log.run(ada.id, 1, 9, 10**6)] == [
+        m.data for m in messages
+    ]
     store.close()
     store = open_store()
     (later,) = publish(store, ada, "four")
-    assert (later.sequence, later.previous) == (4, made[2].key)
-    stamps = [m.timestamp for m in [*made, later]]
+    assert (later.sequence, later.previous) == (4, messages[2].key)
+    stamps = [m.timestamp for m in [*messages, later]]
     assert stamps == [NOW_MS, NOW_MS + 0.001, NOW_MS - 5000, NOW_MS]
 
 
@@ -70,8 +74,10 @@ def test_a_message_after_the_clock_was_ahead_claims_the_real_time_again(
     ada = author(1)
     year_ms = 365 * 86_400_000
     publish(store, ada, "ahead", now_ms=NOW_MS + year_ms)
-    made = publish(store, ada, "right", "again") + publish(store, ada, "later", now_ms=NOW_MS + 9)
-    assert [m.timestamp for m in made] == [NOW_MS, NOW_MS + 0.001, NOW_MS + 9]
+    messages = publish(store, ada, "right", "again") + publish(
+        store, ada, "later", now_ms=NOW_MS + 9
+    )
+    assert [m.timestamp for m in messages] == [NOW_MS, NOW_MS + 0.001, NOW_MS + 9]
 
 
 def test_messages_of_one_batch_all_claim_other_times(store: Store, author: MakeAuthor) -> None:
@@ -155,10 +161,10 @@ def test_message_that_does_not_verify_is_never_written(
     create = ClassicFormat.create
 
     def create_badly(form: ClassicFormat, *arguments: Any) -> Message:
-        made = create(form, *arguments)
+        message = create(form, *arguments)
         return Message(
-            made.key, made.previous, made.author, made.sequence, made.timestamp,
-            made.content, author(1).spoil(made).data,
+            message.key, message.previous, message.author, message.sequence, message.timestamp,
+            message.content, author(1).spoil(message).data,
         )  # fmt: skip
 
     monkeypatch.setattr(ClassicFormat, "create", create_badly)
@@ -189,12 +195,12 @@ def test_one_bad_signature_anywhere_fails_a_large_batch(
             return back.holds()
 
         assert holds(ada.messages)
-        for place in (*range(0, LARGE_MESSAGES, PIECE_MESSAGES - 1), -1):
-            chained = form.chain_text(ada.spoil(ada.messages[place]).data)
+        for index in (*range(0, LARGE_MESSAGES, PIECE_MESSAGES - 1), -1):
+            chained = form.chain_text(ada.spoil(ada.messages[index]).data)
             assert isinstance(chained, ChainedMessage), "only its signature is wrong"
             spoiled = [*ada.messages]
-            spoiled[place] = as_verified(chained)
-            assert not holds(spoiled), place
+            spoiled[index] = as_verified(chained)
+            assert not holds(spoiled), index
 
 
 def test_own_messages_are_flushed_before_they_are_acknowledged(

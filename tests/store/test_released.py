@@ -34,12 +34,12 @@ ALL = {
 class Folder:
     """What a version has written, unpacked."""
 
-    def __init__(self, version: str, place: Path) -> None:
+    def __init__(self, version: str, directory: Path) -> None:
         with tarfile.open(RELEASED / f"{version}.tar.gz") as packed:
-            packed.extractall(place)
-        self.home = place / "home"
-        self.backup = place / "backup"
-        self.told: dict[str, Any] = json.loads((place / "told.json").read_text("utf-8"))
+            packed.extractall(directory)
+        self.home = directory / "home"
+        self.backup = directory / "backup"
+        self.told: dict[str, Any] = json.loads((directory / "told.json").read_text("utf-8"))
         self.peers = list(self.told["clocks"])
 
     def check(self, home: Path) -> Report:
@@ -64,11 +64,11 @@ def open_and_tell(home: Path, peers: list[str]) -> dict[str, Any]:
     store = MAKE["open_store"](home)
     try:
         store.wait_folded().result(30)
-        told: dict[str, Any] = MAKE["tell"](store, peers)
+        summary: dict[str, Any] = MAKE["tell"](store, peers)
     finally:
         store.close()
-    del told["settings"][origin.SETTING]  # the folder was adopted
-    return told
+    del summary["settings"][origin.SETTING]  # the folder was adopted
+    return summary
 
 
 def test_there_is_something_of_every_kind(folder: Folder) -> None:
@@ -76,9 +76,9 @@ def test_there_is_something_of_every_kind(folder: Folder) -> None:
     assert folder.told.keys() >= ALL
     assert [name for name in ALL if not folder.told[name]] == []
     contents = [json.loads(text)["content"] for text in folder.told["messages"].values()]
-    assert {each["type"] for each in contents} >= {"post", "contact", "about", "vote"}
-    assert [each for each in contents if "root" in each and each["type"] == "post"]
-    assert [each for each in contents if "image" in each]
+    assert {content["type"] for content in contents} >= {"post", "contact", "about", "vote"}
+    assert [content for content in contents if "root" in content and content["type"] == "post"]
+    assert [content for content in contents if "image" in content]
 
 
 def test_all_of_it_is_found_again(folder: Folder) -> None:
@@ -127,10 +127,10 @@ def test_its_backup_is_restored(folder: Folder, tmp_path: Path) -> None:
     work = Restore(folder.backup, tmp_path / "restored")
     assert list(work.run())
     assert (work.blobs_damaged, work.blobs_missing) == (0, 0)
-    found = open_and_tell(tmp_path / "restored", folder.peers)
+    summary = open_and_tell(tmp_path / "restored", folder.peers)
     # After a restore, clocks are invalid, no peer was asked yet, and the log's end is unknown.
     changed = {"clocks", "guard", "end"}
-    assert {name: found[name] for name in ALL - changed} == {
+    assert {name: summary[name] for name in ALL - changed} == {
         name: folder.told[name] for name in ALL - changed
     }
-    assert found["guard"] == [True, []]
+    assert summary["guard"] == [True, []]

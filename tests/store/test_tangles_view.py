@@ -35,7 +35,7 @@ class Received:
     """Messages in their order of receipt, which answer as ``Views`` and ``Log`` do."""
 
     def __init__(self, rows: Sequence[FoldRow]) -> None:
-        self.rows = [replace(each, received_no=no) for no, each in enumerate(rows)]
+        self.rows = [replace(fold_row, received_no=no) for no, fold_row in enumerate(rows)]
         self.db = apsw.Connection(":memory:")
         self.db.execute(TanglesView.schema)
         TanglesView().fold(self.db, self.rows)
@@ -44,7 +44,7 @@ class Received:
         return self.db.execute(sql, bindings).fetchall()
 
     def missing(self, keys: Sequence[MsgId]) -> set[MsgId]:
-        return {*keys} - {each.key for each in self.rows}
+        return {*keys} - {fold_row.key for fold_row in self.rows}
 
     def at_numbers(self, numbers: Sequence[int]) -> list[FoldRow]:
         return [self.rows[number] for number in numbers]
@@ -56,7 +56,9 @@ class Received:
 def chat_by_feed(length: int, authors: Sequence[int] = (0, 1, 2)) -> Received:
     """Return some feeds of a chat in which three people take turns, one feed after another."""
     numbers = range(1, length + 1)
-    return Received([row(n, each, n - 1) for each in authors for n in numbers if n % 3 == each])
+    return Received(
+        [row(n, author, n - 1) for author in authors for n in numbers if n % 3 == author]
+    )
 
 
 def steps_for_tips(length: int) -> int:
@@ -86,7 +88,7 @@ def test_any_order_gives_the_tips_of_the_whole_tangle(
     for number, (author, met) in enumerate(turns, 1):
         known[author] |= known[met]
         previous = known[author][key(number)] = find_tips(key(0), known[author])
-        rows.append(row(number, author, *(numbers[each] for each in previous)))
+        rows.append(row(number, author, *(numbers[index] for index in previous)))
     rng.shuffle(rows)
     received = Received(rows)
     TanglesView().fold(received.db, received.rows[::2])

@@ -47,10 +47,10 @@ def clock() -> Clock:
 
 def write(somebody: Any, claimed_ms: float) -> Any:
     """Write one message that claims a time."""
-    made = ClassicFormat().create(
+    message = ClassicFormat().create(
         b'{"type":"post","text":"x"}', somebody.identity, somebody.state, claimed_ms
     )
-    somebody.messages.append(made)
+    somebody.messages.append(message)
     return somebody.sent[-1]
 
 
@@ -66,7 +66,7 @@ def test_once_the_clock_is_right_nothing_was_received_in_the_future(
     for ahead_hours in (0, 5, 6):
         clock.ms = NOW_MS + ahead_hours * HOUR_MS
         store.ingest(somebody.posts(1)).result(10)
-    given = [stored.received_ms for stored in store.log.since(0, 100)]
+    original_times = [stored.received_ms for stored in store.log.since(0, 100)]
     clock.ms = NOW_MS + HOUR_MS
     store.ingest(somebody.posts(2)).result(10)
     right = [0, HOUR_MS - 0.002, HOUR_MS - 0.001, HOUR_MS, HOUR_MS + 0.001]
@@ -78,8 +78,8 @@ def test_once_the_clock_is_right_nothing_was_received_in_the_future(
     store = open_store(clock_ms=clock)
     assert times(store) == pytest.approx(right, abs=1e-3)
     # Resuming from an original or a corrected time misses nothing and repeats nothing.
-    now = [stored.received_ms for stored in store.log.since(0, 100)]
-    for number, ms in [*enumerate(given, 1), *enumerate(now, 1)]:
+    corrected_times = [stored.received_ms for stored in store.log.since(0, 100)]
+    for number, ms in [*enumerate(original_times, 1), *enumerate(corrected_times, 1)]:
         assert store.log.last_no_at(ms) == number
     assert store.log.last_no_at(NOW_MS + 9 * HOUR_MS) == 5
     assert store.log.last_no_at(NOW_MS - 1) == 0

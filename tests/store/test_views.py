@@ -302,7 +302,7 @@ def test_views_of_another_log_are_rebuilt(
     (here / "views.db").write_bytes((there / "views.db").read_bytes())
     notices: list[str] = []
     store = open_store(
-        directory=here, on_notice=lambda words: notices.append(words.partition(" with")[0])
+        directory=here, on_notice=lambda notice: notices.append(notice.partition(" with")[0])
     )
     fold(store)
     assert store.views.read("SELECT count(*) FROM messages") == [(5,)]
@@ -350,8 +350,8 @@ def test_pages_of_a_type_begin_and_end_anywhere(store: Store, author: MakeAuthor
     for kind, after, before, limit in product({*kinds}, edges, edges, (1, 2, 70)):
         numbers = [n for n in range(after + 1, before) if kinds[n] == kind]
         for is_newest in (False, True):
-            found = store.views.by_type(kind, LogPage(limit, after, before, is_newest))
-            assert [m.received_no for m in found] == sorted(numbers, reverse=is_newest)[:limit]
+            messages = store.views.by_type(kind, LogPage(limit, after, before, is_newest))
+            assert [m.received_no for m in messages] == sorted(numbers, reverse=is_newest)[:limit]
 
 
 def test_removing_messages_takes_work_in_proportion() -> None:
@@ -389,8 +389,8 @@ def test_queries_give_pages_in_both_orders(store: Store, author: MakeAuthor) -> 
     views = store.views
     posts = [*ada.messages[:3], *bob.messages[:3]]
 
-    def keys(found: list[Any]) -> list[str]:
-        return [stored.key for stored in found]
+    def keys(messages: list[Any]) -> list[str]:
+        return [stored.key for stored in messages]
 
     assert keys(views.by_type("post", LogPage())) == [m.key for m in reversed(posts)]
     assert keys(views.by_type("post", LogPage(newest_first=False, limit=2, after=1))) == [
@@ -437,7 +437,7 @@ def test_an_id_that_only_begins_like_another_hides_nothing(
     fold(store)
     views = store.views
     key = ada.messages[1].key
-    assert [each.key for each in views.by_link(root, LogPage(limit=1))] == [key]
+    assert [message.key for message in views.by_link(root, LogPage(limit=1))] == [key]
     assert [(link.source.key, link.rel) for link in views.links_to(root, LogPage(limit=1))] == [
         (key, "a")
     ]

@@ -129,11 +129,11 @@ def test_work_wakes_folding_up_again() -> None:
 def test_error_reaches_those_who_wait_and_the_thread_lives() -> None:
     harness = Harness()
     fine = harness.writer.submit(harness.urgent, "fine")
-    fault = harness.writer.submit(harness.urgent, "fault")
+    failing = harness.writer.submit(harness.urgent, "fault")
     after = harness.writer.submit(harness.urgent, "after")
     harness.writer.start()
     assert fine.result(10) == "fine"
-    for future in (fault, after):
+    for future in (failing, after):
         with pytest.raises(ValueError, match="fault"):
             future.result(10)
     assert harness.writer.submit(harness.urgent, "next").result(10) == "next"
@@ -143,9 +143,9 @@ def test_error_reaches_those_who_wait_and_the_thread_lives() -> None:
 def test_cancelled_work_is_not_done() -> None:
     harness = Harness()
     assert harness.writer.submit(harness.urgent, "regretted").cancel()
-    kept = harness.writer.submit(harness.urgent, "kept")
+    uncancelled = harness.writer.submit(harness.urgent, "kept")
     harness.writer.start()
-    assert kept.result(10) == "kept"
+    assert uncancelled.result(10) == "kept"
     harness.writer.close()
     assert harness.done == [("kept",)]
 

@@ -28,8 +28,8 @@ async def phone_of(
             if person.has_words:
                 await phone.post("/sign-in", data={"words": " ".join(words_of(person.identity))})
             else:
-                made = await call(host.service, "lichen.signInMember", member=person.feed)
-                await phone.post(made["link"])
+                sign_in = await call(host.service, "lichen.signInMember", member=person.feed)
+                await phone.post(sign_in["link"])
         yield phone
 
 
@@ -68,7 +68,7 @@ async def _answer_as_host(street: Street, host: Computer) -> None:
         await answer(question, "no")
     elif question == "removals" and host is street.host:
         await _answer_as_author(street, street.people[host.owner], host)
-        missing = [each for each in street.model.of_kind(*REMOVALS) if _lacks(peer, each)]
+        missing = [removal for removal in street.model.of_kind(*REMOVALS) if _lacks(peer, removal)]
         await answer(question, "yes" if missing else "no")
         for removal in missing:
             await _repeat(street, removal)
@@ -104,7 +104,7 @@ async def _answer_as_author(street: Street, person: Person, computer: Computer) 
 async def _check_newest(street: Street, person: Person, peer: Service) -> None:
     """People know only their own deeds, and do not wait for one that no computer has."""
     own = street.surviving_of(person.feed)
-    if any(each.key in own and _lacks(peer, each) for each in street.model.deeds):
+    if any(deed.key in own and _lacks(peer, deed) for deed in street.model.deeds):
         raise Refused("they wait for their newest message")
     for wait_s in PATIENCE_S:
         await asyncio.sleep(wait_s)
@@ -117,12 +117,12 @@ async def _awaits_first_call(street: Street, peer: Service) -> bool:
     unheard = (await read_returned(peer, decrypts=True)).unheard
     if not (unheard and unheard.has_duties):
         return False
-    named = [e.computer for e in street.people.values() if e.feed in unheard.computers]
-    if any(each and not each.service for each in named):
+    awaited = [e.computer for e in street.people.values() if e.feed in unheard.computers]
+    if any(computer and not computer.service for computer in awaited):
         raise Refused("they wait for the computers that the page names")
     # A page that names nobody asks to wait for any neighbour who has a computer.
-    others = [each for each in street.running() if peer not in each.peers()]
-    return unheard.is_alone and any(named if unheard.computers else others)
+    others = [computer for computer in street.running() if peer not in computer.peers()]
+    return unheard.is_alone and any(awaited if unheard.computers else others)
 
 
 async def _answer_on_phone(

@@ -40,8 +40,8 @@ async def build(street: Street, plan: Plan) -> None:
     for name in (FIRST_HOST, *plan.owners):
         await _set_up_computer(street, name)
     street.host.origin = await deeds.open_site(street, street.host)
-    for each in street.running():
-        await deeds.back_up(street, each)
+    for computer in street.running():
+        await deeds.back_up(street, computer)
     await _connect_owners(street, plan)
     await _found_circle(street, plan)
     await deeds.hang_poster(street)
@@ -55,8 +55,8 @@ async def build(street: Street, plan: Plan) -> None:
     if plan.second_site:
         await deeds.offer_site(street, street.computers[plan.second_site])
     await _fill_circle(street)
-    for each in street.running() if plan.has_second_backup else ():
-        await deeds.back_up(street, each)
+    for computer in street.running() if plan.has_second_backup else ():
+        await deeds.back_up(street, computer)
 
 
 async def _set_up_computer(street: Street, name: str) -> None:
@@ -84,7 +84,7 @@ async def _found_circle(street: Street, plan: Plan) -> None:
     street.model.deeds.append(Deed("found", plan.founder, plan.founder, circle))
     street.group = (await call(founder, "circles.get", circle=circle))["group"]
     street.note("admit", founder, plan.founder)
-    for person in [each for each in street.people.values() if each.peer is not founder]:
+    for person in [resident for resident in street.people.values() if resident.peer is not founder]:
         await call(founder, "circles.invite", circle=circle, people=[person.feed])
         street.note("admit", founder, person.name)
         await street.settle()
@@ -114,6 +114,6 @@ async def _fill_circle(street: Street) -> None:
     await street.settle()
     await call(bea.peer, "market.accounts.confirm", id=paid["id"])
     await deeds.vote(street, bea)
-    for each in street.members():
-        await deeds.write(street, each)
+    for member in street.members():
+        await deeds.write(street, member)
     await street.settle()

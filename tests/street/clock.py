@@ -49,10 +49,10 @@ class Clock:
         self._error_s += now_s - time.time()
 
     def is_idle(self) -> bool:
-        self._jobs.difference_update([each for each in list(self._jobs) if each.done()])
+        self._jobs.difference_update([job for job in list(self._jobs) if job.done()])
         if self._jobs or self._workers:
             return False
-        for owner in [its for its, each in self._sleeps.items() if each.until_s is None]:
+        for owner in [sleeper for sleeper, sleep in self._sleeps.items() if sleep.until_s is None]:
             if owner.is_alive():
                 return False
             del self._sleeps[owner]
@@ -60,10 +60,10 @@ class Clock:
 
     def skip_to(self, until_s: float) -> None:
         """Skip to a monotonic time, or to the earlier timer of a thread."""
-        until_s = min([until_s, *(each.until_s or 0 for each in self._sleeps.values())])
+        until_s = min([until_s, *(sleep.until_s or 0 for sleep in self._sleeps.values())])
         self._skipped_s += max(0, until_s - time.monotonic())
-        for each in self._sleeps.values():
-            each.end_if_due()
+        for sleep in self._sleeps.values():
+            sleep.end_if_due()
 
     def _replace_readings(self) -> None:
         monotonic = time.monotonic
@@ -79,8 +79,8 @@ class Clock:
         submit = ThreadPoolExecutor.submit
         run = thread._WorkItem.run
 
-        def submit_watched(*args: Any, **named: Any) -> Future[Any]:
-            future = submit(*args, **named)
+        def submit_watched(*args: Any, **kwargs: Any) -> Future[Any]:
+            future = submit(*args, **kwargs)
             self._jobs.add(future)
             return future
 

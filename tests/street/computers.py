@@ -59,7 +59,7 @@ class Computer:
     port: int
     disk: Disk | None = None
     origin: str = ""
-    """That of its site, if it is a host."""
+    """The origin of the computer's site, if it is a host."""
     is_dead: bool = False
     service: Service | None = None
     to_dial: list[str] = field(default_factory=list)
@@ -93,7 +93,7 @@ class Computer:
         self.service = service
         for _ in range(START_S_MAX):
             await asyncio.sleep(1)
-            if all(each.service or not each.should_run for each in self._hosted()):
+            if all(hosted.service or not hosted.should_run for hosted in self._hosted()):
                 break
 
     async def stop(self) -> None:
@@ -102,17 +102,17 @@ class Computer:
         await self._running.aclose()
 
     def peers(self) -> list[Service]:
-        everybody = [self.service, *(each.service for each in self._hosted())]
-        return [each for each in everybody if each is not None]
+        everybody = [self.service, *(hosted.service for hosted in self._hosted())]
+        return [peer for peer in everybody if peer is not None]
 
     def peer_of(self, feed: str) -> Service | None:
-        return next((each for each in self.peers() if each.keyring.id == feed), None)
+        return next((peer for peer in self.peers() if peer.keyring.id == feed), None)
 
     def look(self) -> None:
         """Note what the running peers hold, which stays known while the computer is off."""
         for peer in self.peers():
             log = peer.store.log
-            self.messages |= {each.key: each for each in log.since(0, MESSAGES_MAX)}
+            self.messages |= {message.key: message for message in log.since(0, MESSAGES_MAX)}
             self.forked |= log.forked()
             self.keyrings[peer.keyring.id] = peer.keyring
 
@@ -132,7 +132,7 @@ class Person:
     """Where they use their key; None if it is lost."""
     has_words: bool = True
     cookies: httpx.Cookies = field(default_factory=httpx.Cookies)
-    """Those of their phone."""
+    """The cookies of the person's phone."""
     arrival: str = ""
     """The message with which a hosted key has joined the circle."""
     other_keys: list[Person] = field(default_factory=list)
@@ -144,7 +144,7 @@ class Person:
 
     @property
     def feeds(self) -> list[str]:
-        return [each.feed for each in (self, *self.other_keys)]
+        return [person.feed for person in (self, *self.other_keys)]
 
     @property
     def is_hosted(self) -> bool:

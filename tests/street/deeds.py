@@ -75,8 +75,8 @@ async def send_photo(street: Street, person: Person) -> None:
 
 async def ask(street: Street) -> None:
     peer = await ready(street, street.steward)
-    asked = {"kind": "proposal", "title": street.unique("Bench"), "until": f"{PROPOSAL_DAYS}d"}
-    await call(peer, "polls.ask", circle=street.circle, **asked)
+    proposal = {"kind": "proposal", "title": street.unique("Bench"), "until": f"{PROPOSAL_DAYS}d"}
+    await call(peer, "polls.ask", circle=street.circle, **proposal)
     street.note("ask", peer)
     await note_deadline(street, peer)
 
@@ -218,7 +218,7 @@ async def ask_by_poster(street: Street, name: str, **fields: str) -> Person:
     cookies = httpx.Cookies()
     async with open_phone(street.host.origin, cookies) as phone:
         await phone.post(street.poster().link, data={"name": name.title(), **fields})
-    member = next((each for each in roster.all() if each not in known), None)
+    member = next((listed for listed in roster.all() if listed not in known), None)
     if member is None:
         raise Refused("the poster is dead")
     await street.settle()

@@ -35,14 +35,14 @@ def lacks_messages_of(model: Model, reader: str, author: str) -> bool:
 
 def is_cut_off(model: Model, name: str) -> bool:
     """A steward's public block withholds their later minutes, even after a hand-over."""
-    blocks = [each for each in model.public_blocks().values() if each.about == name]
+    blocks = [block for block in model.public_blocks().values() if block.about == name]
     steward = ""
     blockers = set()
-    for each in model.deeds:
-        if each.kind in STEWARDSHIPS:
-            steward = each.about
-        if each in blocks:
-            blockers.add(each.actor)
+    for deed in model.deeds:
+        if deed.kind in STEWARDSHIPS:
+            steward = deed.about
+        if deed in blocks:
+            blockers.add(deed.actor)
         if steward in blockers:
             return True
     return False
@@ -90,13 +90,13 @@ def may_be_missing(model: Model, name: str) -> bool:
 
 def may_be_listed(model: Model, name: str) -> bool:
     """The steward cannot record the leaving of somebody who blocks them in public."""
-    has_left = any(each.about == name for each in model.of_kind("leave"))
+    has_left = any(deed.about == name for deed in model.of_kind("leave"))
     return has_left and lacks_messages_of(model, model.steward(), name)
 
 
 def cannot_read_own_leave(street: Street, person: Person) -> bool:
     """A restored peer may lack the circle's newest key, which the steward's block withholds."""
-    leave = [each for each in street.model.of_kind("leave") if each.about == person.name][-1]
+    leave = [deed for deed in street.model.of_kind("leave") if deed.about == person.name][-1]
     is_unread = person.peer.peer_for("").private.get(leave.key) is None
     return is_unread and is_cut_off(street.model, person.name)
 
@@ -109,11 +109,11 @@ def may_be_miscounted(model: Model, voter: str, reader: str) -> bool:
     closers = [model.steward()]
     blocks = [*model.public_blocks().values()]
     if model.is_overdue():
-        closers = [each.about for each in model.of_kind(*STEWARDSHIPS)]
+        closers = [deed.about for deed in model.of_kind(*STEWARDSHIPS)]
         blocks = model.of_kind("block")
-        if any(each.about == voter for each in model.of_kind("replace", *DEPARTURES)):
+        if any(deed.about == voter for deed in model.of_kind("replace", *DEPARTURES)):
             return True
-    blocked = {each.about for each in blocks if each.actor == voter}
+    blocked = {block.about for block in blocks if block.actor == voter}
     return not blocked.isdisjoint([reader, *closers])
 
 
@@ -131,14 +131,15 @@ def may_delay_leaves(model: Model) -> bool:
 
 
 def removals_known_to(street: Street, computer: Computer) -> frozenset[str]:
-    """Those who are removed for good read what somebody writes who has not learnt of that.
+    """Return the names of the people whom a computer must know to be removed for good.
 
-    A host must not forget the removals by its own people.
+    A person who is removed for good can read what is written on a computer that has not learnt of
+    the removal. A host must not forget the removals by its own people.
     """
     known = computer.holdings() | (computer.disk.promised if computer.disk else set())
     is_stewards = computer.is_host and street.steward.computer is computer
     removals = street.model.of_kind("remove_for_good")
-    return frozenset(each.about for each in removals if is_stewards or each.key in known)
+    return frozenset(removal.about for removal in removals if is_stewards or removal.key in known)
 
 
 # Lost computers
@@ -155,11 +156,13 @@ def forget_losses(street: Street) -> None:
 
     A restored host asks about removals, so those stay.
     """
-    disks = [each.disk for each in street.computers.values() if each.disk]
-    kept = street.surviving().union(*(each.promised for each in disks))
+    disks = [computer.disk for computer in street.computers.values() if computer.disk]
+    surviving_keys = street.surviving().union(*(disk.promised for disk in disks))
     asked_about = REMOVALS if street.steward.computer is street.host else ()
     deeds = street.model.deeds
-    street.model.deeds = [each for each in deeds if each.key in kept or each.kind in asked_about]
+    street.model.deeds = [
+        deed for deed in deeds if deed.key in surviving_keys or deed.kind in asked_about
+    ]
 
 
 def may_have_lost_key(person: Person) -> bool:
@@ -184,7 +187,7 @@ def lacks_minutes(street: Street, person: Person) -> bool:
 
     So nobody continues the circle, or tidies the old one, before they have all of its minutes.
     """
-    return not {each.key for each in street.model.of_kind(*MINUTES)} <= person.computer.holdings()
+    return not {deed.key for deed in street.model.of_kind(*MINUTES)} <= person.computer.holdings()
 
 
 def cannot_remove_for_good(model: Model) -> bool:
@@ -199,7 +202,7 @@ def must_answer_again(model: Model) -> bool:
 
 def may_await_answer(model: Model) -> bool:
     """A question stays open for a member who has answered it only in the old circle."""
-    voters = {each.actor for each in model.of_kind("vote")}
+    voters = {vote.actor for vote in model.of_kind("vote")}
     return bool((voters & model.members()) - model.votes().keys())
 
 
@@ -216,14 +219,14 @@ def has_left_account_behind(model: Model) -> bool:
 
 def may_lack_account(model: Model, name: str) -> bool:
     """A key that was admitted after a continuation need not see the old circle's account."""
-    later = dropwhile(lambda each: each.kind != "continue", model.deeds)
-    return any(each.kind in ("admit", "replace") and each.about == name for each in later)
+    later = dropwhile(lambda deed: deed.kind != "continue", model.deeds)
+    return any(deed.kind in ("admit", "replace") and deed.about == name for deed in later)
 
 
 def must_type_address(street: Street, standby: Computer) -> list[Computer]:
     """Return the computers that know no site of the standby, and so may not find it."""
-    others = [each for each in street.computers.values() if each is not standby]
-    return [each for each in others if standby.offer not in each.holdings()]
+    others = [computer for computer in street.computers.values() if computer is not standby]
+    return [computer for computer in others if standby.offer not in computer.holdings()]
 
 
 def has_lost_only_caller(street: Street, computer: Computer) -> bool:
@@ -234,11 +237,13 @@ def has_lost_only_caller(street: Street, computer: Computer) -> bool:
     """
     caller = computer.dialled_by
     offers = [
-        key for key, each in street.posters.items() if each.link.startswith(street.host.origin)
+        key for key, poster in street.posters.items() if poster.link.startswith(street.host.origin)
     ]
     if caller is None or not computer.holdings().isdisjoint([street.host.offer, *offers]):
         return False
-    is_removed = any(each.about == caller.owner for each in street.model.of_kind("remove_for_good"))
+    is_removed = any(
+        removal.about == caller.owner for removal in street.model.of_kind("remove_for_good")
+    )
     is_blocked = any(
         {*pair} == {caller.owner, computer.owner} for pair in street.model.public_blocks()
     )

@@ -28,7 +28,7 @@ from lichen.node.errors import ApiError
 @dataclass
 class Outcome:
     steps: list[str] = field(default_factory=list)
-    """Those that were begun."""
+    """The steps that were begun."""
     faults: list[str] = field(default_factory=list)
     refusals: list[str] = field(default_factory=list)
     """An actor who lacks the news may be refused."""
@@ -36,7 +36,7 @@ class Outcome:
 
 def parse_line(line: str) -> tuple[str, list[str]]:
     plan, _, steps = line.partition(":")
-    return plan, [each.strip() for each in steps.split(",") if each.strip()]
+    return plan, [step.strip() for step in steps.split(",") if step.strip()]
 
 
 def line_of(plan: str, steps: list[str]) -> str:
@@ -47,9 +47,11 @@ def draw_steps(street: Street, seed: int, count: int) -> Iterator[str]:
     """Yield steps that are possible when their turn comes."""
     rng = random.Random(seed)
     for _ in range(count):
-        possible = {name: [*each.choices(street)] for name, each in EVENTS.items() if each.weight}
+        possible = {
+            name: [*event.choices(street)] for name, event in EVENTS.items() if event.weight
+        }
         names = [name for name, choices in possible.items() if choices]
-        (name,) = rng.choices(names, [EVENTS[each].weight for each in names])
+        (name,) = rng.choices(names, [EVENTS[candidate].weight for candidate in names])
         arguments = rng.choice(possible[name])
         others = _bystanders(street, name, arguments)
         absent = rng.choice([[], [], others, rng.sample(others, min(1, len(others)))])
@@ -59,15 +61,19 @@ def draw_steps(street: Street, seed: int, count: int) -> Iterator[str]:
 def _bystanders(street: Street, name: str, arguments: str) -> list[str]:
     actor = arguments.partition(" ")[0]
     roles = {"actor": actor, "host": street.host_name, "steward": street.model.steward()}
-    actors = [roles[each] for each in EVENTS[name].needs]
-    needed = [street.people[each].computer for each in actors if each in street.people]
-    return [each.owner for each in street.running() if each not in needed]
+    actors = [roles[role] for role in EVENTS[name].needs]
+    needed = [
+        street.people[needed_name].computer
+        for needed_name in actors
+        if needed_name in street.people
+    ]
+    return [computer.owner for computer in street.running() if computer not in needed]
 
 
 async def live(street: Street, steps: Iterator[str], outcome: Outcome) -> None:
     """Play the steps and the ending, up to the first judgement that finds a fault."""
-    for each in street.computers.values():
-        await each.start()
+    for computer in street.computers.values():
+        await computer.start()
     await street.settle()
     for step in steps:
         outcome.steps.append(step)
@@ -87,32 +93,32 @@ async def live(street: Street, steps: Iterator[str], outcome: Outcome) -> None:
 async def _take(street: Street, step: str) -> None:
     what, _, without = step.partition(" without ")
     name, _, arguments = what.partition(" ")
-    absent = [each for each in street.running() if each.owner in without.split()]
-    for each in absent:
-        await each.stop()
+    absent = [computer for computer in street.running() if computer.owner in without.split()]
+    for computer in absent:
+        await computer.stop()
     if arguments not in EVENTS[name].choices(street):
         raise ValueError(f"this step is not possible: {step}")
     try:
         await EVENTS[name].run(street, *arguments.split())
     finally:
         await street.settle()
-        for each in absent:
-            if not each.is_dead:
-                await each.start()
+        for computer in absent:
+            if not computer.is_dead:
+                await computer.start()
         if absent:
             await street.settle()
 
 
 async def _come_home(street: Street) -> None:
     """Switch every computer on, bring the keyless back, and have all write. It connects nobody."""
-    for each in street.computers.values():
-        if not each.is_dead:
-            await each.start()
-    for each in [each for each in street.computers.values() if each.is_dead]:
-        await machines.restore(street, each.owner)
-    for each in street.computers.values():
-        if excuses.has_lost_only_caller(street, each) and each is not street.host:
-            each.to_dial.append(street.host_name)
+    for computer in street.computers.values():
+        if not computer.is_dead:
+            await computer.start()
+    for computer in [computer for computer in street.computers.values() if computer.is_dead]:
+        await machines.restore(street, computer.owner)
+    for computer in street.computers.values():
+        if excuses.has_lost_only_caller(street, computer) and computer is not street.host:
+            computer.to_dial.append(street.host_name)
     for person in street.people.values():
         # A host turns away the computer of somebody whose peer it still runs.
         if person.computer not in (None, street.host) and street.host.peer_of(person.feed):
@@ -131,9 +137,9 @@ async def _come_home(street: Street) -> None:
 
 async def _meet(street: Street) -> None:
     """Connect everybody. A newcomer joins and writes, all vote, and the steward closes."""
-    for one, other in itertools.combinations(street.running(), 2):
+    for caller, callee in itertools.combinations(street.running(), 2):
         with suppress(ApiError):  # a peer may turn away somebody who has left
-            await street.dial(one, other)
+            await street.dial(caller, callee)
     await street.settle()
     if street.model.is_overdue():
         await _insist(street, "6: the steward cannot close", lambda: deeds.close(street))
@@ -158,16 +164,16 @@ async def _meet(street: Street) -> None:
 async def _vote_in_village(street: Street) -> None:
     """Everybody who was ever a delegate tries to vote there, and its steward closes."""
     steward = street.people[VILLAGER].peer
-    asked = {"kind": "proposal", "title": "Bridge", "circle": street.village}
-    poll = (await call(steward, "polls.ask", **asked))["id"]
+    proposal = {"kind": "proposal", "title": "Bridge", "circle": street.village}
+    poll = (await call(steward, "polls.ask", **proposal))["id"]
     await street.settle()
-    for name in dict.fromkeys(each.about for each in street.model.of_kind("seat")):
+    for name in dict.fromkeys(seat.about for seat in street.model.of_kind("seat")):
         with suppress(Refused, ApiError):
             peer = await deeds.ready(street, street.people[name])
             await call(peer, "polls.answer", id=poll, choices=["agree"])
     await street.settle()
     await call(steward, "polls.close", id=poll, anyway=True)
-    street.faults += [each async for each in promises.village(street, poll)]
+    street.faults += [fault async for fault in promises.village(street, poll)]
 
 
 async def _have_all(
@@ -193,8 +199,8 @@ async def _insist(street: Street, fault: str, attempt: Callable[[], Awaitable[No
 
 async def list_steps(street: Street, outcome: Outcome) -> None:
     """Note every step with which a life can begin."""
-    for each in street.computers.values():
-        await each.start()
+    for computer in street.computers.values():
+        await computer.start()
     for name, event in EVENTS.items():
         if event.weight:
-            outcome.steps += [f"{name} {each}".strip() for each in event.choices(street)]
+            outcome.steps += [f"{name} {choice}".strip() for choice in event.choices(street)]

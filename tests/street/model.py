@@ -39,63 +39,63 @@ class Model:
     """The proposals for which the steward has pressed Close."""
 
     def of_kind(self, *kinds: str) -> list[Deed]:
-        return [each for each in self.deeds if each.kind in kinds]
+        return [deed for deed in self.deeds if deed.kind in kinds]
 
     # Members and offices
 
     def circles(self) -> list[str]:
         """Return the street's circle, and each that continues it."""
-        return [each.key for each in self.of_kind("found", "continue")]
+        return [deed.key for deed in self.of_kind("found", "continue")]
 
     def members(self) -> set[str]:
         return self._still_in("admit")
 
     def former_members(self) -> set[str]:
-        return {each.about for each in self.of_kind("admit")} - self.members()
+        return {deed.about for deed in self.of_kind("admit")} - self.members()
 
     def shut_out(self) -> set[str]:
-        return {each.about for each in self.of_kind("remove_for_good")}
+        return {deed.about for deed in self.of_kind("remove_for_good")}
 
     def steward(self) -> str:
         return self.of_kind(*STEWARDSHIPS)[-1].about
 
     def old_steward(self) -> str | None:
         """Return the steward whom a deputy has last relieved."""
-        found = steward = None
-        for each in self.of_kind(*STEWARDSHIPS):
-            if each.kind == "continue":
-                found = steward
-            steward = each.about
-        return found
+        predecessor = steward = None
+        for deed in self.of_kind(*STEWARDSHIPS):
+            if deed.kind == "continue":
+                predecessor = steward
+            steward = deed.about
+        return predecessor
 
     def deputy(self) -> str | None:
         deputy = None
-        for each in self.of_kind("name_deputy", *DEPARTURES, *STEWARDSHIPS):
-            if each.kind == "name_deputy":
-                deputy = each.about
-            elif each.about == deputy:
+        for deed in self.of_kind("name_deputy", *DEPARTURES, *STEWARDSHIPS):
+            if deed.kind == "name_deputy":
+                deputy = deed.about
+            elif deed.about == deputy:
                 deputy = None
         return deputy
 
     def _still_in(self, kind: str) -> set[str]:
         """Return whom some deeds are about, unless they have left or were removed since."""
-        latest = {each.about: each.kind for each in self.of_kind(kind, *DEPARTURES)}
+        latest = {deed.about: deed.kind for deed in self.of_kind(kind, *DEPARTURES)}
         return {name for name in latest if latest[name] == kind}
 
     # Quarrels
 
     def blocks(self) -> dict[tuple[str, str], Deed]:
         """Return the block that is in force for each blocker and blocked person."""
-        latest = {(each.actor, each.about): each for each in self.of_kind("unblock", *BLOCKS)}
-        return {pair: each for pair, each in latest.items() if each.kind != "unblock"}
+        latest = {(deed.actor, deed.about): deed for deed in self.of_kind("unblock", *BLOCKS)}
+        return {pair: deed for pair, deed in latest.items() if deed.kind != "unblock"}
 
     def public_blocks(self) -> dict[tuple[str, str], Deed]:
-        return {pair: each for pair, each in self.blocks().items() if each.kind == "block"}
+        return {pair: deed for pair, deed in self.blocks().items() if deed.kind == "block"}
 
     def unwanted(self, reader: str) -> set[str]:
         """Return whom somebody blocks or mutes."""
         deeds = [*self.blocks().values(), *self.of_kind("mute")]
-        return {each.about for each in deeds if each.actor == reader}
+        return {deed.about for deed in deeds if deed.actor == reader}
 
     # Questions
 
@@ -105,7 +105,9 @@ class Model:
     def superseded(self) -> list[str]:
         """Return the proposals that were open when a deputy continued."""
         deeds = self.of_kind("ask", "continue")
-        return [one.key for one, two in itertools.pairwise(deeds) if two.kind == "continue"]
+        return [
+            earlier.key for earlier, later in itertools.pairwise(deeds) if later.kind == "continue"
+        ]
 
     def deadline_s(self) -> float:
         return self.deadlines_s[self.proposal()]
@@ -123,14 +125,14 @@ class Model:
         """
         votes: dict[str, str] = {}
         latest: dict[str, str] = {}
-        for each in self.of_kind("ask", "vote", "other_vote", "keep"):
-            if each.kind == "ask":
+        for deed in self.of_kind("ask", "vote", "other_vote", "keep"):
+            if deed.kind == "ask":
                 votes.clear()
                 latest.clear()
-            elif each.kind != "keep":
-                latest[each.actor] = each.about
-            if each.kind in ("vote", "keep") and each.actor in latest:
-                votes[each.actor] = latest[each.actor]
+            elif deed.kind != "keep":
+                latest[deed.actor] = deed.about
+            if deed.kind in ("vote", "keep") and deed.actor in latest:
+                votes[deed.actor] = latest[deed.actor]
         return votes
 
     def on_rota(self) -> set[str]:

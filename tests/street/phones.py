@@ -36,7 +36,7 @@ class _Forms(HTMLParser):
 def form_in(page: httpx.Response, action: str) -> Form | None:
     parser = _Forms()
     parser.feed(page.text)
-    return next((each for each in parser.found if each.action == action), None)
+    return next((form for form in parser.found if form.action == action), None)
 
 
 @asynccontextmanager

@@ -42,7 +42,7 @@ async def judge(street: Street) -> list[str]:
         await asyncio.sleep(wait_s)
         await street.settle()
         final = [*forks(street), *_leaks(street), *street.faults]
-        faults = final + [each async for each in _differences(street)]
+        faults = final + [fault async for fault in _differences(street)]
         if final or not faults:
             break
     return faults
@@ -55,9 +55,9 @@ def forks(street: Street) -> Iterator[str]:
         if not computer.is_dead or computer in street.discarded:
             computer.look()
             reported |= computer.forked
-            for each in computer.messages.values():
-                keys[each.feed, each.sequence].add(each.key)
-    forked = reported | {feed for (feed, _), found in keys.items() if len(found) > 1}
+            for message in computer.messages.values():
+                keys[message.feed, message.sequence].add(message.key)
+    forked = reported | {feed for (feed, _), rival_keys in keys.items() if len(rival_keys) > 1}
     for name in sorted(map(street.name_of, forked)):
         yield f"1: {name}'s feed has forked"
 
@@ -65,21 +65,25 @@ def forks(street: Street) -> Iterator[str]:
 def _leaks(street: Street) -> Iterator[str]:
     """Decrypt with the keys of the removed, whose chat may be empty only for lack of messages."""
     computers = street.computers.values()
-    messages = {key: each for computer in computers for key, each in computer.messages.items()}
+    messages = {
+        key: message for computer in computers for key, message in computer.messages.items()
+    }
     for line in street.model.of_kind("line"):
         for name in sorted(line.hidden_from if line.key in messages else ()):
             feeds = street.people[name].feeds
             keyrings = [
                 ring for e in computers for feed, ring in e.keyrings.items() if feed in feeds
             ]
-            if any(decrypt(each, messages[line.key]) for each in keyrings):
+            if any(decrypt(keyring, messages[line.key]) for keyring in keyrings):
                 yield f"3: {name} was removed for good, and can decrypt {line.about}"
 
 
 async def village(street: Street, poll: str) -> AsyncIterator[str]:
     """The street has one vote in its village, which a member casts."""
-    shown = await call(street.people[VILLAGER].peer, "polls.get", id=poll)
-    voters = [street.name_of(each["author"]) for each in shown["answers"] if each["isCounted"]]
+    details = await call(street.people[VILLAGER].peer, "polls.get", id=poll)
+    voters = [
+        street.name_of(answer["author"]) for answer in details["answers"] if answer["isCounted"]
+    ]
     delegates = street.model.delegates()
     if len(voters) != bool(delegates) or not delegates.issuperset(voters):
         yield f"6: the village counts {voters} for the street, whose delegates are {delegates}"
@@ -136,10 +140,10 @@ async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
     unsure = _unsure_members(street)
     unrecorded = circle["leavers"] if excuses.may_delay_leaves(model) else []
     members = (feed for feed in circle["members"] if feed not in unrecorded)
-    shown = sorted(name for name in map(street.name_of, members) if name not in unsure)
-    if shown != sorted(model.members() - unsure):
-        yield f"sees the members {shown}, not {sorted(model.members() - unsure)}"
-    elif old := [e for e in shown if street.people[e].feed not in circle["members"]]:
+    member_names = sorted(name for name in map(street.name_of, members) if name not in unsure)
+    if member_names != sorted(model.members() - unsure):
+        yield f"sees the members {member_names}, not {sorted(model.members() - unsure)}"
+    elif old := [e for e in member_names if street.people[e].feed not in circle["members"]]:
         yield f"sees {old} with an old key"
     if (steward := street.name_of(circle["steward"])) != model.steward():
         yield f"sees {steward} as the steward"
@@ -147,29 +151,31 @@ async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
 
 async def _leavers(street: Street) -> AsyncIterator[str]:
     changes = street.model.of_kind("admit", "ask_again", *DEPARTURES)
-    latest = {each.about: each.kind for each in changes}
+    latest = {change.about: change.kind for change in changes}
     for person in street.people.values():
         has_left = latest.get(person.name) == "leave"
         if has_left and person.peer and not excuses.cannot_read_own_leave(street, person):
-            async for each in OfflineClient(person.peer).source("circles.list", {}):
-                if each["id"] in street.model.circles():
-                    yield f"5: {person.name} has left, and is still {each['role']} of a circle"
+            async for circle in OfflineClient(person.peer).source("circles.list", {}):
+                if circle["id"] in street.model.circles():
+                    yield f"5: {person.name} has left, and is still {circle['role']} of a circle"
 
 
 async def _chat(street: Street, person: Person) -> AsyncIterator[str]:
     model = street.model
-    asked = {"group": street.group, "limit": 200}
-    threads = OfflineClient(person.peer).source("groups.threads", asked)
-    shown = {post["key"] async for thread in threads for post in thread["messages"]}
-    lines = [each for each in model.of_kind("line") if each.key not in shown]
-    if missing := [each.about for each in lines if not excuses.may_miss(model, person.name, each)]:
+    arguments = {"group": street.group, "limit": 200}
+    threads = OfflineClient(person.peer).source("groups.threads", arguments)
+    visible_keys = {post["key"] async for thread in threads for post in thread["messages"]}
+    lines = [line for line in model.of_kind("line") if line.key not in visible_keys]
+    if missing := [line.about for line in lines if not excuses.may_miss(model, person.name, line)]:
         yield f"cannot read {', '.join(missing)}"
     for photo in model.of_kind("photo"):
-        is_due = photo.about in shown and not excuses.may_miss(model, person.name, photo)
+        is_due = photo.about in visible_keys and not excuses.may_miss(model, person.name, photo)
         if is_due and not await _can_fetch(person, photo.key):
             yield f"cannot get {photo.actor}'s photo"
     for name in sorted(model.unwanted(person.name)):
-        is_read = any(each.actor == name and each.key in shown for each in model.of_kind("line"))
+        is_read = any(
+            line.actor == name and line.key in visible_keys for line in model.of_kind("line")
+        )
         if is_read and not excuses.has_changed_key(street, person.name, name):
             yield f"reads {name}, whom they block or mute"
 
@@ -183,9 +189,9 @@ async def _can_fetch(person: Person, blob: str) -> bool:
 async def _count_of(street: Street, person: Person) -> Count:
     poll = await call(person.peer, "polls.get", id=street.model.proposal())
     votes = [
-        (street.name_of(each["author"]), poll["options"][each["choices"][0]]["label"])
-        for each in poll["answers"]
-        if each["isCounted"]
+        (street.name_of(answer["author"]), poll["options"][answer["choices"][0]]["label"])
+        for answer in poll["answers"]
+        if answer["isCounted"]
     ]
     return poll["state"], sorted(votes), (poll["verdict"] or {}).get("name", "")
 
@@ -204,7 +210,7 @@ async def _proposal(street: Street, person: Person) -> AsyncIterator[str]:
         yield f"sees the proposal as {state}, not as checked"
     votes = model.votes()
     unsure = {name for name in votes if excuses.may_be_miscounted(model, name, person.name)}
-    required = sorted(each for each in votes.items() if each[0] in model.members() - unsure)
+    required = sorted(vote for vote in votes.items() if vote[0] in model.members() - unsure)
     if len(dict(counted)) < len(counted) or [e for e in counted if e[0] not in unsure] != required:
         yield f"counts {counted}, not {required}"
     elif verdict and counted and verdict != verdict_of(dict(counted)):
@@ -215,7 +221,7 @@ async def _listed_proposals(street: Street, person: Person) -> AsyncIterator[str
     model = street.model
     if model.unwanted(person.name):
         polls = OfflineClient(person.peer).source("polls.list", {"circle": street.circle})
-        if model.proposal() not in [each["id"] async for each in polls]:
+        if model.proposal() not in [listed["id"] async for listed in polls]:
             yield "does not find the proposal"
     for key in model.superseded():
         with suppress(ApiError):  # a newcomer need not have it
@@ -229,10 +235,10 @@ async def _rota(street: Street, person: Person) -> AsyncIterator[str]:
     if excuses.may_lack_answers(model, person.name):
         return
     rota = await call(person.peer, "polls.get", id=await deeds.rota_at(street, person.peer))
-    counted = (each for each in rota["answers"] if each["isCounted"] and each["choices"])
-    names = sorted(street.name_of(each["author"]) for each in counted)
+    counted = (answer for answer in rota["answers"] if answer["isCounted"] and answer["choices"])
+    names = sorted(street.name_of(answer["author"]) for answer in counted)
     unsure = _unsure_members(street)
-    if [each for each in names if each not in unsure] != sorted(model.on_rota() - unsure):
+    if [name for name in names if name not in unsure] != sorted(model.on_rota() - unsure):
         yield f"sees {names} on the rota, not {sorted(model.on_rota())}"
 
 
@@ -267,7 +273,7 @@ async def _gathering(street: Street, person: Person) -> AsyncIterator[str]:
     if excuses.may_lack_account(model, person.name):  # which is as old as the gathering
         return
     listed = OfflineClient(person.peer).source("gatherings.list", {})
-    places = [each["location"] async for each in listed]
+    places = [gathering["location"] async for gathering in listed]
     if places != [deeds.PLACE]:
         yield f"sees gatherings at {places}"
 
@@ -280,12 +286,12 @@ async def _release(street: Street) -> AsyncIterator[str]:
     polls = await street.released.run("poll", "list", "all")
     if (street.model.proposal(), "checked") not in [(e["id"], e["state"]) for e in polls]:
         yield "6: the release has not checked the proposal"
-    for shown in polls:
-        right = await call(street.steward.peer, "polls.get", id=shown["id"])
-        is_wrong = shown["state"] == "checked" and _result_of(shown) != _result_of(right)
-        if is_wrong or shown["state"] == "invalid":
-            yield f"6: the release sees {shown['title']} as {shown['state']}: {_result_of(shown)}"
+    for poll in polls:
+        right = await call(street.steward.peer, "polls.get", id=poll["id"])
+        is_wrong = poll["state"] == "checked" and _result_of(poll) != _result_of(right)
+        if is_wrong or poll["state"] == "invalid":
+            yield f"6: the release sees {poll['title']} as {poll['state']}: {_result_of(poll)}"
 
 
 def _result_of(poll: dict[str, Any]) -> object:
-    return poll["verdict"], [each["total"] for each in poll["options"]]
+    return poll["verdict"], [option["total"] for option in poll["options"]]

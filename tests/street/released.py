@@ -31,7 +31,10 @@ class CommandFailed(Exception):  # noqa: N818 (like ``Refused``)
 
 
 class ReleasedPeer:
-    """It ends with the life, which closes the input of its shell."""
+    """A peer that runs a released program.
+
+    Its process ends with the life, which closes the input of its shell.
+    """
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -63,7 +66,7 @@ class ReleasedPeer:
         result = json.loads(await asyncio.to_thread(self._shell.stdout.readline))
         if result["exit"]:
             raise CommandFailed(f"lichen {' '.join(words)}: {result['err']}{result['out']}")
-        return [json.loads(each) for each in result["out"].splitlines()]
+        return [json.loads(line) for line in result["out"].splitlines()]
 
     async def sync(self, other: Computer) -> None:
         await self.run("sync", "--peer", other.service.addresses()[0])

@@ -11,7 +11,7 @@ A seed fixes the events, but neither the keys nor the order of threads.
 import sys
 from pathlib import Path
 
-sys.path += [str(Path(__file__).parents[1] / each) for each in ("support", "support/startup")]
+sys.path += [str(Path(__file__).parents[1] / folder) for folder in ("support", "support/startup")]
 
 import guard  # noqa: F401
 import timeouts  # noqa: F401
@@ -108,12 +108,15 @@ class Runner:
         """Leave out steps and absences, as long as the same promise is the first to be broken."""
         for at in reversed(range(len(outcome.steps))):
             steps = outcome.steps
-            simpler = [each.partition(" without ")[0] for each in steps[at : at + 1]]
+            simpler = [step.partition(" without ")[0] for step in steps[at : at + 1]]
             for tried in ([], simpler):
                 if (shorter := [*steps[:at], *tried, *steps[at + 1 :]]) != steps:
-                    _, found = self.answer(line_of(plan, shorter))
-                    if found.faults and found.faults[0][:2] == outcome.faults[0][:2]:
-                        outcome = found
+                    _, shorter_outcome = self.answer(line_of(plan, shorter))
+                    if (
+                        shorter_outcome.faults
+                        and shorter_outcome.faults[0][:2] == outcome.faults[0][:2]
+                    ):
+                        outcome = shorter_outcome
                         break
         return outcome
 
@@ -150,8 +153,8 @@ class Runner:
         if plan not in self._built:
             self._built[plan] = (self._build(plan, folder), time.time())
             folder.rename(built)
-            for each in built.rglob("local.db"):
-                forget_origin(each)
+            for database in built.rglob("local.db"):
+                forget_origin(database)
             gc.collect()
             gc.freeze()
         street, built_s = self._built[plan]
@@ -169,8 +172,8 @@ class Runner:
             try:
                 await build(street, PLANS[plan])
             finally:
-                for each in street.running():
-                    await each.stop()
+                for computer in street.running():
+                    await computer.stop()
 
         with asyncio.Runner(loop_factory=self._clock.new_loop) as loop:
             loop.run(build_and_stop())
@@ -189,8 +192,8 @@ def report(runner: Runner, requests: list[str]) -> bool:
             f'"{line}",',
             f"# seed {request}" * request.isdigit(),
         )
-        for each in (*outcome.faults, *(f"refused: {each}" for each in outcome.refusals)):
-            print(f"           {each}")
+        for problem in (*outcome.faults, *(f"refused: {refusal}" for refusal in outcome.refusals)):
+            print(f"           {problem}")
         sys.stdout.flush()
         failed += [line] if outcome.faults else []
         refused += bool(outcome.refusals)

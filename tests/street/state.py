@@ -52,7 +52,10 @@ class Street:
     lost_host: Computer | None = None
     """A host's computer whose street was taken over."""
     discarded: list[Computer] = field(default_factory=list)
-    """Those that nobody uses, but that have run to the end. What they signed counts for forks."""
+    """The computers that nobody uses, but that have run to the end.
+
+    What they signed counts for forks.
+    """
     released: ReleasedPeer | None = None
     """The computer of a member who has not updated."""
     posters: dict[str, Poster] = field(default_factory=dict)
@@ -85,40 +88,50 @@ class Street:
 
     def poster(self) -> Poster | None:
         """Return the poster that leads to the street's circle and host, unless it has expired."""
-        hung = [each for each in self.model.of_kind("poster") if each.key in self.posters]
+        hung = [deed for deed in self.model.of_kind("poster") if deed.key in self.posters]
         poster = self.posters[hung[-1].key] if hung else None
         if poster is None or poster.circle != self.circle or time.time() > poster.until_s:
             return None
         return poster if poster.link.startswith(self.host.origin) else None
 
     def members(self) -> list[Person]:
-        """Return those of the circle whose keys exist."""
+        """Return the members of the circle whose keys exist."""
         names = self.model.members()
-        return [each for each in self.people.values() if each.name in names and each.computer]
+        return [
+            person for person in self.people.values() if person.name in names and person.computer
+        ]
 
     def hosted(self) -> list[Person]:
-        return [each for each in self.members() if each.is_hosted]
+        return [person for person in self.members() if person.is_hosted]
 
     def keyless(self) -> list[Person]:
         """Return the members who have lost their keys."""
         names = self.model.members() - {NAME}
-        return [each for each in self.people.values() if each.name in names and not each.computer]
+        return [
+            person
+            for person in self.people.values()
+            if person.name in names and not person.computer
+        ]
 
     def name_of(self, feed: str) -> str:
-        return next((each.name for each in self.people.values() if feed in each.feeds), feed)
+        return next((person.name for person in self.people.values() if feed in person.feeds), feed)
 
     def running(self) -> list[Computer]:
-        return [each for each in self.computers.values() if each.service]
+        return [computer for computer in self.computers.values() if computer.service]
 
     def surviving(self) -> set[str]:
         """Return the ids of the messages and files on all computers that are not dead."""
-        living = [each for each in self.computers.values() if not each.is_dead]
-        return set().union(*(each.holdings() for each in living))
+        living = [computer for computer in self.computers.values() if not computer.is_dead]
+        return set().union(*(computer.holdings() for computer in living))
 
     def surviving_of(self, feed: str) -> set[str]:
         """Return the ids of the messages of one key among them."""
-        messages = [each for one in self.computers.values() for each in one.messages.values()]
-        return self.surviving() & {each.key for each in messages if each.feed == feed}
+        messages = [
+            message
+            for computer in self.computers.values()
+            for message in computer.messages.values()
+        ]
+        return self.surviving() & {message.key for message in messages if message.feed == feed}
 
     def unique(self, name: str) -> str:
         return f"{name}-{next(self._numbers)}"
@@ -132,25 +145,25 @@ class Street:
 
     async def remove(self, steward: Service, kind: str, name: str) -> str:
         """Publish one of ``REMOVALS``, and return the id of its message."""
-        asked = {"circle": self.circle_at(steward), "people": [self.people[name].feed]}
+        arguments = {"circle": self.circle_at(steward), "people": [self.people[name].feed]}
         if kind == "remove":
-            done = await call(steward, "circles.remove", **asked)
+            done = await call(steward, "circles.remove", **arguments)
         else:
-            done = await call(steward, "circles.removeForGood", anyway=True, **asked)
+            done = await call(steward, "circles.removeForGood", anyway=True, **arguments)
         return done["messages"][0] if done["messages"] else newest_key(steward)
 
     def set_clock_error(self, error_s: float) -> None:
         self.clock.set(time.time() - self.clock_error_s + error_s)
         self.clock_error_s = error_s
 
-    async def dial(self, one: Computer, other: Computer) -> None:
-        await OfflineClient(one.service).call("conn.connect", other.service.addresses()[0])
+    async def dial(self, caller: Computer, callee: Computer) -> None:
+        await OfflineClient(caller.service).call("conn.connect", callee.service.addresses()[0])
 
     async def settle(self) -> None:
         """Wait until no log grows. Equal logs would be the wrong condition."""
         for computer in self.running():
-            owners = [each.owner for each in self.running()]
-            for owner in [each for each in computer.to_dial if each in owners]:
+            owners = [running.owner for running in self.running()]
+            for owner in [name for name in computer.to_dial if name in owners]:
                 computer.to_dial.remove(owner)
                 with suppress(ApiError):  # a peer turns away somebody whom it blocks in public
                     await self.dial(computer, self.computers[owner])
@@ -164,7 +177,7 @@ class Street:
         self._note_holdings()
 
     def _log_sizes(self) -> list[int]:
-        return [peer.store.log.last_no for each in self.running() for peer in each.peers()]
+        return [peer.store.log.last_no for computer in self.running() for peer in computer.peers()]
 
     def _note_holdings(self) -> None:
         for computer in self.running():

@@ -48,10 +48,10 @@ def test_pages_of_public_and_private_messages_join_in_order(
                 ("links2.read", {"$filter": {"dest": ROOT}}, numbers),
                 ("private.read", {"$filter": {"value": {"author": own}}}, numbers[9::10]),
             ):
-                for way in (1, -1):
-                    options = {"reverse": way < 0, "unlinkedValues": True}
-                    found = await ask(calls, first, SEQUENCE, name=name, **options)
-                    assert found == expected[::way], (name, first)
+                for direction in (1, -1):
+                    options = {"reverse": direction < 0, "unlinkedValues": True}
+                    answers = await ask(calls, first, SEQUENCE, name=name, **options)
+                    assert answers == expected[::direction], (name, first)
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish([post])
             assert await ask(calls, content(type="post"), SEQUENCE) == [*numbers, COUNT + 1]
@@ -69,18 +69,18 @@ def test_odd_contents_are_indexed_and_found(
             plain = ["x" * 500 + "a", "x" * 500 + "b", "a\0", "a", "🌿", -1.5, 1, True, None]
             odd = [*plain, {"a": 1}, [[{}]], "\ud800"]
             other = author(1)
-            for each, claimed in zip(odd, cycle((0, -1, 1.5, 9e15))):
-                vote = {"link": ROOT, "value": each}
-                other.add({"type": "odd", "channel": each, "vote": vote}, claimed)
+            for odd_value, claimed in zip(odd, cycle((0, -1, 1.5, 9e15))):
+                vote = {"link": ROOT, "value": odd_value}
+                other.add({"type": "odd", "channel": odd_value, "vote": vote}, claimed)
             await asyncio.wrap_future(peer.store.ingest(other.after(0)))
             for sequence, channel in enumerate(plain, 1):
-                (one,) = await ask(calls, content(channel=channel))
-                assert one["value"]["sequence"] == sequence
+                (message,) = await ask(calls, content(channel=channel))
+                assert message["value"]["sequence"] == sequence
             undecoded = await ask(calls, content(type="odd"))
             assert undecoded == await ask(calls, content(type="odd"), {"$map": True})
             assert await ask(calls, content(type="odd", text="absent")) == []
-            found = await ask(calls, {"$filter": {"dest": ROOT}}, name="links2.read")
-            assert len(found) == len(odd)
+            links = await ask(calls, {"$filter": {"dest": ROOT}}, name="links2.read")
+            assert len(links) == len(odd)
             last = await ask(calls, {"$map": ["value", "content"]}, reverse=True, limit=1)
             assert last[0]["channel"] == "\ud800"
 
@@ -96,7 +96,7 @@ def test_bad_queries_are_refused_with_their_cause(
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish([{"type": "post"}] * 20)
-            for options, words in (
+            for options, complaint in (
                 ({"query": "[{"}, "not valid JSON"),
                 ({"query": 7}, "not valid: 7"),
                 ({"query": [content(type={"$like": "p"})]}, "like"),
@@ -108,7 +108,7 @@ def test_bad_queries_are_refused_with_their_cause(
                 ({"query": [{"$reduce": {"$collect": True}}]}, "memory"),
                 ({"query": [{"$reduce": {"by": "key"}}]}, "memory"),
             ):
-                with pytest.raises(ApiError, match=words) as caught:
+                with pytest.raises(ApiError, match=complaint) as caught:
                     await anext(calls.source("query.read", options))
                 assert caught.value.slug == "usage"
             many = content(type={"$in": [*map(str, range(5_000)), "post"]})

@@ -42,13 +42,13 @@ async def pour(service: Service, name: str, items: list[Any], *args: Any) -> Non
         await anext(answers, None)
 
 
-async def refused(words: str, service: Service, name: str, *args: Any) -> None:
-    with pytest.raises(ApiError, match=words):
+async def refused(complaint: str, service: Service, name: str, *args: Any) -> None:
+    with pytest.raises(ApiError, match=complaint):
         await call(service, name, *args)
 
 
 def values(messages: list[Any]) -> list[Any]:
-    return [json.loads(each.data) for each in messages]
+    return [json.loads(message.data) for message in messages]
 
 
 def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> None:
@@ -66,7 +66,7 @@ def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> N
             with pytest.raises(ApiError, match="own feed"):
                 await pour(peer, "createWriteStream", [7, *values(own.messages), *written])
             assert (log.clock(), log.forked()) == ({other.id: 5}, set())
-            keys = [each.key for each in other.messages]
+            keys = [message.key for message in other.messages]
             assert (await call(peer, "get", 2))["key"] == keys[1]
             contact = {"type": "contact", "contact": other.id}
             await call(peer, "publish", contact | {"following": True})
@@ -81,7 +81,7 @@ def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> N
             assert (await call(peer, "publish", POST))["value"]["sequence"] == 3
             assert peer.store.log.clock() == {own.id: 3}
             async with stream(peer, "messagesByType", "post") as posts:
-                assert len([each async for each in posts]) == 1
+                assert len([post async for post in posts]) == 1
 
     asyncio.run(scene())
 
@@ -90,21 +90,21 @@ def test_deleted_feed_leaves_the_indexes_and_can_come_again(
     open_peer: Any, link_up: Any, until: Any
 ) -> None:
     async def scene() -> None:
-        async with open_peer("a") as one, open_peer("b") as other:
+        async with open_peer("a") as peer, open_peer("b") as other:
             feed = other.keyring.id
-            await other.publish([POST, {**POST, "recps": [one.keyring.id]}])
-            await link_up(one, other)
+            await other.publish([POST, {**POST, "recps": [peer.keyring.id]}])
+            await link_up(peer, other)
 
             async def count() -> int:
-                async with stream(one, "messagesByType", "post") as posts:
-                    return len([each async for each in posts])
+                async with stream(peer, "messagesByType", "post") as posts:
+                    return len([post async for post in posts])
 
             for _ in range(2):
-                await call(one, "replicate.request", feed)
-                await until(lambda: one.store.log.received(feed) == 2)
+                await call(peer, "replicate.request", feed)
+                await until(lambda: peer.store.log.received(feed) == 2)
                 assert await count() == 2
-                await call(one, "replicate.request", feed, False)
-                await call(one, "del", feed)
+                await call(peer, "replicate.request", feed, False)
+                await call(peer, "del", feed)
                 assert await count() == 0
 
     asyncio.run(scene())
@@ -132,35 +132,37 @@ def test_blobs_are_stored_whole_or_not_at_all(open_peer: Any) -> None:
 
 def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
     async def scene() -> None:
-        async with open_peer("a") as one, open_peer("b") as other:
+        async with open_peer("a") as peer, open_peer("b") as other:
             feed = other.keyring.id
-            log = one.store.log
-            made = await call(other, "publish", {**POST, "recps": [feed]})
-            await call(other, "replicate.block", feed, one.keyring.id, True)
-            await call(one, "replicate.request", feed)
-            await call(one, "gossip.connect", f"127.0.0.1:{other.listeners.port}:{feed}")
-            sessions = one.shell.core.ebt_sessions
-            await until(lambda: any(each.claims.get(feed) == -1 for each in sessions()))
+            log = peer.store.log
+            message = await call(other, "publish", {**POST, "recps": [feed]})
+            await call(other, "replicate.block", feed, peer.keyring.id, True)
+            await call(peer, "replicate.request", feed)
+            await call(peer, "gossip.connect", f"127.0.0.1:{other.listeners.port}:{feed}")
+            sessions = peer.shell.core.ebt_sessions
+            await until(lambda: any(session.claims.get(feed) == -1 for session in sessions()))
             assert log.received(feed) == 0
-            await call(other, "replicate.block", feed, one.keyring.id, False)
+            await call(other, "replicate.block", feed, peer.keyring.id, False)
             await until(lambda: log.received(feed))
-            assert (await call(one, "ebt.peerStatus", feed))["peers"][feed]["seq"] == 1
-            assert (await call(one, "status"))["gossip"][feed]["state"] == "connected"
+            assert (await call(peer, "ebt.peerStatus", feed))["peers"][feed]["seq"] == 1
+            assert (await call(peer, "status"))["gossip"][feed]["state"] == "connected"
 
-            key = (await call(other, "get", {"id": made["key"], "private": True}))["unbox"]
-            assert await call(one, "get", {"id": made["key"], "private": True}) == made["value"]
-            assert (await call(one, "get", f"{made['key']}?unbox={key}"))["content"]["text"]
+            key = (await call(other, "get", {"id": message["key"], "private": True}))["unbox"]
+            assert (
+                await call(peer, "get", {"id": message["key"], "private": True}) == message["value"]
+            )
+            assert (await call(peer, "get", f"{message['key']}?unbox={key}"))["content"]["text"]
 
             first = sessions()[0].connection
-            await call(one, "gossip.reconnect")
-            await until(lambda: any(each.connection != first for each in sessions()))
-            await call(one, "gossip.disconnect", feed)
-            assert "state" not in await call(one, "gossip.get", feed)
-            assert await call(one, "gossip.connect", feed) == {"id": feed}
-            await call(one, "gossip.remove", feed)
-            assert not one.store.local.addresses()
-            await call(one, "replicate.request", feed, False)
-            assert feed not in one.shell.core.wanted()
+            await call(peer, "gossip.reconnect")
+            await until(lambda: any(session.connection != first for session in sessions()))
+            await call(peer, "gossip.disconnect", feed)
+            assert "state" not in await call(peer, "gossip.get", feed)
+            assert await call(peer, "gossip.connect", feed) == {"id": feed}
+            await call(peer, "gossip.remove", feed)
+            assert not peer.store.local.addresses()
+            await call(peer, "replicate.request", feed, False)
+            assert feed not in peer.shell.core.wanted()
 
     asyncio.run(scene())
 
@@ -170,12 +172,15 @@ def test_an_invite_works_as_often_as_it_says(open_peer: Any) -> None:
         async with open_peer("host") as host, open_peer("guest", allows_loopback=True) as guest:
             code = await call(host, "invite.create", {"uses": 2})
             published = await call(guest, "invite.accept", code)
-            assert [each["value"]["content"]["type"] for each in published] == ["contact", "pub"]
-            (given,) = await call(host, "invite.list")
-            await FriendLinks.of(host).use(given["id"], guest.keyring.id)
-            await FriendLinks.of(host).use(given["id"], lab_feed_id(1))
+            assert [message["value"]["content"]["type"] for message in published] == [
+                "contact",
+                "pub",
+            ]
+            (invite,) = await call(host, "invite.list")
+            await FriendLinks.of(host).use(invite["id"], guest.keyring.id)
+            await FriendLinks.of(host).use(invite["id"], lab_feed_id(1))
             with pytest.raises(ApiError, match="has been used"):
-                await FriendLinks.of(host).use(given["id"], lab_feed_id(2))
+                await FriendLinks.of(host).use(invite["id"], lab_feed_id(2))
             followed = await call(host, "friends.get", {"source": host.keyring.id})
             assert followed == {guest.keyring.id: True, lab_feed_id(1): True}
             assert not COMMANDS.keys() - host.methods.keys()
@@ -217,6 +222,6 @@ def test_pings_take_turns(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> No
         ):
             assert [type(await anext(times)) for _ in range(2)] == [int, int]
             is_pinged.set()
-            assert [each async for each in times] == []
+            assert [tick async for tick in times] == []
 
     asyncio.run(scene())

@@ -39,7 +39,7 @@ def test_old_pages_then_sync_then_what_came_meanwhile(open_peer: Open) -> None:
     async def run() -> None:
         async with open_peer(listens=False) as peer:
             private = {**REPLY, "recps": [peer.keyring.id]}
-            keys = [each.key for each in await peer.publish([REPLY, REPLY, private] * 40)]
+            keys = [message.key for message in await peer.publish([REPLY, REPLY, private] * 40)]
             for name in STREAMS:
                 options = everything(name, peer.keyring.id)
                 old = [item["key"] for item in await read(peer, name, **options)]
@@ -48,7 +48,7 @@ def test_old_pages_then_sync_then_what_came_meanwhile(open_peer: Open) -> None:
                 assert [item["key"] for item in back] == old[::-1]
                 stream: Any = OfflineClient(peer).source(name, {**options, "live": True})
                 items = [await anext(stream)]
-                new = [each.key for each in await peer.publish([REPLY, private] * 10)]
+                new = [message.key for message in await peer.publish([REPLY, private] * 10)]
                 keys += new
                 items += [await anext(stream) for _ in keys]
                 assert [item.get("key", item) for item in items] == [*old, {"sync": True}, *new]
@@ -90,9 +90,9 @@ def test_stream_misses_nothing_when_views_are_emptied(
                 whole = await read(peer, name, **options)
                 stream = OfflineClient(peer).source(name, options)
                 first = await anext(stream)
-                views = [each.name for each in peer.store.views.progress()]
+                views = [view.name for view in peer.store.views.progress()]
                 await asyncio.wrap_future(peer.store.rebuild(views))
-                assert [first, *[each async for each in stream]] == whole, name
+                assert [first, *[entry async for entry in stream]] == whole, name
 
     asyncio.run(run())
 
@@ -131,7 +131,7 @@ def test_pages_of_an_index_cost_no_more_than_their_entries(reverse: bool) -> Non
     view.fold(db, [FoldRow(n, MsgId(ROOT), FeedId("@"), n, 5, 9, "", None) for n in range(5000)])
     steps: list[None] = []
     db.set_progress_handler(lambda: steps.append(None) or False, 1)  # type: ignore[func-returns-value]
-    views: Any = SimpleNamespace(read=lambda *asked: db.execute(*asked).fetchall())
+    views: Any = SimpleNamespace(read=lambda *query: db.execute(*query).fetchall())
     page = view.page(
         views, Span("", 5, 5, reverse), (5, 2021 if reverse else 2000), (2000, 2020), 99
     )
@@ -158,8 +158,8 @@ def test_odd_contents_and_options(open_peer: Open) -> None:
         async with open_peer(listens=False) as peer:
             odd = {"a\0b": ROOT, "c": {"0": ROOT}, "d": [None, [ROOT], ROOT, ROOT]}
             await peer.publish([{"type": "post", **odd, "e": f"{ROOT}?unbox=\0"}])
-            found = await read(peer, "links", dest=ROOT)
-            assert [item["rel"] for item in found] == ["a\ufffdb", "c", "d"]
+            links = await read(peer, "links", dest=ROOT)
+            assert [item["rel"] for item in links] == ["a\ufffdb", "c", "d"]
             slugs = set()
             for name in (*STREAMS, "createRawLogStream", "createHistoryStream"):
                 for option in ("limit", "gt", "lte", "seq", "id", "rel", "source", "type", "keys"):

@@ -72,5 +72,8 @@ def test_no_hour_has_more_than_the_budget(steps: list[tuple[float, float, bool]]
         now = budget.allows_at(airtime_s, 1, now + wait_s)
         budget.spend(airtime_s, now)
         sent.append((now, airtime_s))
-        assert sum(each for at, each in sent if at + each > now - HOUR_S) <= 36 + 1e-9
+        assert (
+            sum(duration_s for at, duration_s in sent if at + duration_s > now - HOUR_S)
+            <= 36 + 1e-9
+        )
         assert len(budget.spent) <= 62

@@ -82,7 +82,7 @@ def test_the_status_says_when_the_backlog_goes_on() -> None:
     site = street.author
     street.neighbour.in_range.clear()
     status = station_of(site).status(air.now)
-    assert [each.reason for each in status.outgoing] == ["budget"]
+    assert [backlog.reason for backlog in status.outgoing] == ["budget"]
     assert status.resumes_at is not None
     feed = street.town.feeds[0]
     held = street.newcomer.feeds.held(feed)

@@ -119,10 +119,10 @@ def test_a_feed_waits_at_a_withheld_message_and_both_ends_say_so() -> None:
     write_unheard(town, first, feed, [100] * 4)
     town.air.run(2 * HOUR_S)
     assert second.feeds.held(feed) == secret - 1
-    assert [(each.count, each.reason) for each in status_of(town, first).outgoing] == [
+    assert [(backlog.count, backlog.reason) for backlog in status_of(town, first).outgoing] == [
         (3, "withheld")
     ]
-    assert [each.count for each in status_of(town, second).incoming] == [3]
+    assert [backlog.count for backlog in status_of(town, second).incoming] == [3]
     assert town.air.airtime_s(began) < 60
     second.feeds.lengths[feed] += 1  # from a bundle
     town.air.deliver(second, FeedsChanged([feed]))
@@ -138,7 +138,7 @@ def test_a_long_backlog_is_reported_and_not_sent() -> None:
     write_unheard(town, first, town.feeds[2], [100] * 201)
     town.air.run(HOUR_S)
     waiting = status_of(town, first).outgoing + status_of(town, second).incoming
-    assert [(each.count, each.reason) for each in waiting] == [(201, "too-far")] * 2
+    assert [(backlog.count, backlog.reason) for backlog in waiting] == [(201, "too-far")] * 2
     assert town.air.airtime_s(began) < 30
 
 
@@ -148,7 +148,7 @@ def test_a_post_waits_for_the_modem() -> None:
     town.air.deliver(first, ModemChanged(is_ready=False))
     town.publish(first)
     town.air.run(HOUR_S)
-    assert [each.reason for each in status_of(town, first).outgoing] == ["modem"]
+    assert [backlog.reason for backlog in status_of(town, first).outgoing] == ["modem"]
     town.air.deliver(first, ModemChanged(is_ready=True))
     town.air.run(10)
     assert town.has_all(second)
@@ -162,7 +162,7 @@ def test_forged_requests_stay_within_the_budget_and_leave_room_for_own_posts() -
     forge(town, first, 7200, lambda at: Head(tag_of(own), len(town.written[own]) - 1 - at % 50))
     for start, _ in first.sent:
         assert sum(end - began for began, end in first.sent if 0 <= began - start < HOUR_S) <= 36
-    assert [each.reason for each in status_of(town, first).outgoing] == ["budget"]
+    assert [backlog.reason for backlog in status_of(town, first).outgoing] == ["budget"]
     town.publish(first)
     town.air.run(10)
     assert town.has_all(second)
@@ -199,9 +199,12 @@ def test_a_station_that_never_stops_delays_an_answer_only_for_a_while() -> None:
 def test_feeds_with_one_tag_both_spread_and_then_cost_little() -> None:
     town = row(2)
     (first, second) = town.air.sites
-    (one, other, _) = town.feeds
+    (first_feed, second_feed, _) = town.feeds
     for site in (first, second):
-        site.feeds.tags[tag_of(one)] = site.feeds.tags[tag_of(other)] = [one, other]
+        site.feeds.tags[tag_of(first_feed)] = site.feeds.tags[tag_of(second_feed)] = [
+            first_feed,
+            second_feed,
+        ]
     town.publish(first)
     town.publish(second, 700)
     town.air.run(HOUR_S)

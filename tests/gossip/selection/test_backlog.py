@@ -17,15 +17,15 @@ def fetch(uplinks: list[float], feeds: int, length: int) -> tuple[float, float]:
 
     def add_reader() -> LabPeer:
         own = lab_identity(len(world.peers)).id
-        return world.add_peer(contacts=tuple(Contact(own, each.id, 1, 1) for each in authors))
+        return world.add_peer(contacts=tuple(Contact(own, author.id, 1, 1) for author in authors))
 
     newcomer = add_reader()
     for number, bytes_per_s in enumerate(uplinks):
         holder = add_reader()
         holder.uplink_bytes_per_s = bytes_per_s
-        holder.log.feeds.update({each.id: [*each.log.feeds[each.id]] for each in authors})
+        holder.log.feeds.update({author.id: [*author.log.feeds[author.id]] for author in authors})
         world.at(0.3 * number, world.dial, newcomer, holder.address)
-    while world.now < 200 and any(newcomer.has(each) < length for each in authors):
+    while world.now < 200 and any(newcomer.has(author) < length for author in authors):
         world.run(world.now + 0.5)
     seconds = world.now
     world.run(seconds + 60)

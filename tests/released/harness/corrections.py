@@ -98,5 +98,7 @@ CORRECTIONS = {
 
 def unexplained(release: Release, lines: Iterable[str]) -> list[str]:
     """Return the differences that no correction after this release explains."""
-    patterns = [each for later in since(release.commit) for each in CORRECTIONS.get(str(later), ())]
-    return [line for line in lines if not any(re.search(each, line) for each in patterns)]
+    patterns = [
+        pattern for later in since(release.commit) for pattern in CORRECTIONS.get(str(later), ())
+    ]
+    return [line for line in lines if not any(re.search(pattern, line) for pattern in patterns)]

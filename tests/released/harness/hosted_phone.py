@@ -37,7 +37,7 @@ class Phone:
     """
 
     def __init__(self, machine: Machine, cookie: str = "", wifi_port: int = 0) -> None:
-        self._cookies = dict(each.split("=", 1) for each in cookie.split("; ") if each)
+        self._cookies = dict(pair.split("=", 1) for pair in cookie.split("; ") if pair)
         self._host = f"127.0.0.1:{wifi_port}" if wifi_port else DOMAIN
         self._origin = f"https://{self._host}"
         proxied = f"http://127.0.0.1:{machine.environment['RELEASED_SITE_PORT']}"
@@ -89,7 +89,11 @@ def request_of(steward: Peer, circle: str, name: str) -> dict[str, str]:
     """Wait for somebody's request by poster."""
 
     def find() -> list[dict[str, str]]:
-        return [each for each in steward.call("poster.requests", circle) if each["name"] == name]
+        return [
+            request
+            for request in steward.call("poster.requests", circle)
+            if request["name"] == name
+        ]
 
     (request,) = until(find)
     return request

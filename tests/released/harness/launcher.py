@@ -58,8 +58,8 @@ def resolve_local_names() -> None:
     """Let ``NAME.localhost`` lead to loopback. Some systems would ask a name server."""
     real = socket.getaddrinfo
 
-    def look_up(host: Any, *args: Any, **named: Any) -> Any:
-        return real("127.0.0.1" if str(host).endswith(".localhost") else host, *args, **named)
+    def look_up(host: Any, *args: Any, **kwargs: Any) -> Any:
+        return real("127.0.0.1" if str(host).endswith(".localhost") else host, *args, **kwargs)
 
     socket.getaddrinfo = look_up
 
@@ -90,13 +90,13 @@ def withhold_additions() -> None:
     concerns_owner = news._concerns_owner
 
     async def released_items(peer: Any) -> Any:
-        found = await ask_apps(peer)
-        for app in found.keys() & {"groups", "market"}:
-            found[app] = [each for each in found[app] if each.is_request]
-        return found
+        items_by_app = await ask_apps(peer)
+        for app in items_by_app.keys() & {"groups", "market"}:
+            items_by_app[app] = [entry for entry in items_by_app[app] if entry.is_request]
+        return items_by_app
 
     updates._ask_apps = released_items
-    news._concerns_owner = lambda peer, one: one.poll and concerns_owner(peer, one)
+    news._concerns_owner = lambda peer, entry: entry.poll and concerns_owner(peer, entry)
     patch("lichen.apps.circles.membership.actions._say_what_founder_reads", AsyncMock()).start()
 
 
@@ -118,8 +118,8 @@ def record_routes(file: Path) -> None:
     create = Router.__init__
     lines = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
-    def record(router: Router, *args: Any, **named: Any) -> None:
-        create(router, *args, **named)
+    def record(router: Router, *args: Any, **kwargs: Any) -> None:
+        create(router, *args, **kwargs)
         for route in router.routes:
             path = re.sub(r"\{\w+", "{", route.path)  # the name of a parameter is in no address
             methods = getattr(route, "methods", None) or ()

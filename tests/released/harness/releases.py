@@ -50,7 +50,7 @@ class Release:
 
     def label(self, question: list[Any]) -> str:
         """Return a question as it is written in the recorder, with ``$name`` for an id."""
-        label = " ".join(each if isinstance(each, str) else json.dumps(each) for each in question)
+        label = " ".join(part if isinstance(part, str) else json.dumps(part) for part in question)
         for name, key in self.ids.items():
             if isinstance(key, str):
                 label = label.replace(key, f"${name}").replace(f"/{segment_of(key)}", f"/${name}")
@@ -69,7 +69,7 @@ RELEASES = (
 
 def since(commit: str) -> tuple[Release, ...]:
     """Return a release and all later ones."""
-    return RELEASES[[each.commit for each in RELEASES].index(commit) :]
+    return RELEASES[[release.commit for release in RELEASES].index(commit) :]
 
 
 def mark_as_original(home: Path) -> None:

@@ -227,7 +227,7 @@ class Peer(Server):
     def call(self, name: str, *args: Any) -> Any:
         if self.kinds.get(name) == "source":
             items = without_progress(list(self.client.source(name, *args)))
-            return [each.hex() if isinstance(each, bytes) else each for each in items]
+            return [item.hex() if isinstance(item, bytes) else item for item in items]
         return self.client.call(name, *args)
 
     def sign_in(self) -> None:
@@ -294,8 +294,12 @@ def ask_server(machine: Machine, kind: str, questions: dict[str, Any]) -> dict[s
             "routes": dict.fromkeys(server.routes(), True),
             "commands": dict(zip(map(" ".join, questions["commands"]), commands, strict=True)),
             "pages": {
-                path: {"status": each.status_code}
-                | ({"data": each.json()} if "json" in each.headers.get("content-type", "") else {})
-                for path, each in responses.items()
+                path: {"status": response.status_code}
+                | (
+                    {"data": response.json()}
+                    if "json" in response.headers.get("content-type", "")
+                    else {}
+                )
+                for path, response in responses.items()
             },
         }

@@ -122,9 +122,9 @@ def devices(t: Transcript) -> None:
         return paired_phone.request(anna, "/guide", cookie).status_code
 
     assert anna.http.get("/guide.json", headers={"cookie": t.ids["session"]}).status_code == 200
-    assert [status_for(t.ids[each]) for each in ("phone", "sold_phone")] == [200, 401]
+    assert [status_for(t.ids[device]) for device in ("phone", "sold_phone")] == [200, 401]
     t.call(anna, "lichen.revokeDevice", "phone")
-    assert [status_for(t.ids[each]) for each in ("phone", "tablet")] == [401, 200]
+    assert [status_for(t.ids[device]) for device in ("phone", "tablet")] == [401, 200]
     t.run("anna", "devices revoke tablet")
     t.run("anna", "devices pair")
     t.run("anna", "devices confirm {number}", number=paired_phone.enter_code(anna, "Second")[0])
@@ -151,7 +151,7 @@ def radio(t: Transcript) -> None:
     for _ in attempts():  # frames are lost until the modem knows which feeds are replicated
         for frame in t.ids["frames"]:
             air.say(bytes.fromhex(frame))
-        if [each.key for each in listener.client.feed(t.ids["station"])] == t.ids["on_air"]:
+        if [message.key for message in listener.client.feed(t.ids["station"])] == t.ids["on_air"]:
             break
     t.call(listener, "createUserStream", {"id": t.ids["station"], "private": True})
     t.call(listener, "lichen.removeRadio")
@@ -209,27 +209,27 @@ async def ping(client: Client) -> Any:
 
 @story
 def connections(t: Transcript) -> None:
-    one = t.start("listener")
+    listener = t.start("listener")
     other = t.start("station")
     address = other.started["addresses"][0]
 
     def wait_for_peers(count: int) -> None:
-        until(lambda: all(len(each.call("conn.peers")) == count for each in (one, other)))
+        until(lambda: all(len(peer.call("conn.peers")) == count for peer in (listener, other)))
 
     for method in ("createSequenceStream", "friends.stream", "blobs.createWants"):
-        note_first_item(t, one, method)
-    note_first_item(t, one, "replicate.changes", "publish", {"type": "note"})
-    note_first_item(t, one, "lichen.hear", "publish", {"type": "note"})
-    note_first_item(t, one, "blobs.changes", "blobs.addFile", {"path": t.path("picture.png")})
-    t.note("listener", "gossip.ping", {"result": one.client.run(ping)})
-    other.client.follow(one.id)
-    note_first_item(t, one, "gossip.changes", "conn.connect", address)
+        note_first_item(t, listener, method)
+    note_first_item(t, listener, "replicate.changes", "publish", {"type": "note"})
+    note_first_item(t, listener, "lichen.hear", "publish", {"type": "note"})
+    note_first_item(t, listener, "blobs.changes", "blobs.addFile", {"path": t.path("picture.png")})
+    t.note("listener", "gossip.ping", {"result": listener.client.run(ping)})
+    other.client.follow(listener.id)
+    note_first_item(t, listener, "gossip.changes", "conn.connect", address)
     for method in ("conn.connect", "gossip.add", "gossip.connect"):
-        t.call(one, method, address)
-    t.call(one, "lichen.sync", {"peers": [other.id]})
+        t.call(listener, method, address)
+    t.call(listener, "lichen.sync", {"peers": [other.id]})
     for method in ("conn.peers", "conn.addresses", "gossip.peers", "lichen.why"):
-        t.call(one, method)
-    t.call(one, "gossip.get", other.id)
+        t.call(listener, method)
+    t.call(listener, "gossip.get", other.id)
     for line in ("sync", "peers", "addresses", "disconnect {station}", "forget {address}"):
         t.run("listener", line, address=address)
     for methods in (("conn.disconnect", "conn.forget"), ("gossip.disconnect", "gossip.remove")):
@@ -237,7 +237,7 @@ def connections(t: Transcript) -> None:
         t.run("listener", "connect {address}", address=address)
         wait_for_peers(1)
         for method in methods:
-            t.call(one, method, address)
+            t.call(listener, method, address)
     t.run("station", "stop")
 
 
@@ -278,7 +278,9 @@ def rooms_and_invites(t: Transcript) -> None:
     t.note("station", "/network/room/ROOM.json", {"data": page.json()})
 
     def ask() -> str:
-        until(lambda: all(each["state"] != "waiting" for each in guest.call("invite.requests")))
+        until(
+            lambda: all(request["state"] != "waiting" for request in guest.call("invite.requests"))
+        )
         return guest.call("lichen.join", host.call("invite.friend", {})["short_link"])["code"]
 
     t.run("station", "invite friend --note Welcome")
@@ -329,7 +331,9 @@ def hosting(t: Transcript) -> None:
     hosted_phone.wait_for_site(hana)
 
     def wait_for_members(*states: str) -> None:
-        until(lambda: tuple(each["state"] for each in hana.call("lichen.hostedMembers")) == states)
+        until(
+            lambda: tuple(member["state"] for member in hana.call("lichen.hostedMembers")) == states
+        )
 
     wait_for_members("active", "active", "asking", "left")
     for method in ("lichen.hosting", "lichen.hostedMembers"):
@@ -397,7 +401,7 @@ def poster_in_a_room(t: Transcript) -> None:
     t.run("listener", "poster cancel Slope")
     t.run("station", "poster decline Slope {number}", number=code)
     t.call(steward, "poster.admit", circle, [ask("Wanda")], {"shareHistory": True})
-    until(lambda: [each for each in guest.call("circles.list") if each["role"] == "member"])
+    until(lambda: [circle for circle in guest.call("circles.list") if circle["role"] == "member"])
     t.call(guest, "poster.offerDoor", circle)
     until(lambda: steward.call("poster.show", circle)["volunteers"])
     t.call(steward, "poster.chooseDoors", circle, [guest.id])

@@ -23,32 +23,32 @@ GROWING = frozenset({"left_s", "origin", "check"})
 """A key of each item marks the lists that a feature may extend: views, settings and findings."""
 
 
-def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
+def differences(saved: Any, actual: Any, path: str = "") -> Iterator[str]:
     """Yield a line for each saved value that is missing or different, beginning with its path."""
-    kind = TYPES[type(found)]
+    kind = TYPES[type(actual)]
     if saved in (ANY, kind):
         return
     if TYPES[type(saved)] != kind or not isinstance(saved, dict | list):
-        if TYPES[type(saved)] != kind or saved != found:
-            yield f"{path}: was {_short(saved)}, is {_short(found)}"
+        if TYPES[type(saved)] != kind or saved != actual:
+            yield f"{path}: was {_short(saved)}, is {_short(actual)}"
     elif isinstance(saved, dict):
         for key, value in saved.items():
-            if key in found:
-                yield from differences(value, found[key], f"{path}.{key}")
+            if key in actual:
+                yield from differences(value, actual[key], f"{path}.{key}")
             else:
-                yield f"{path}.{key}: is missing beside {_short(found)}"
-    elif _is_graph(saved) and _is_graph(found):
+                yield f"{path}.{key}: is missing beside {_short(actual)}"
+    elif _is_graph(saved) and _is_graph(actual):
         graph = json.loads("".join(saved))
         graph["@graph"].insert(0, AT_LEAST)
-        yield from differences(graph, json.loads("".join(found)), path)
+        yield from differences(graph, json.loads("".join(actual)), path)
     elif (wanted := _items_in_any_order(saved)) is not None:
         for item in wanted:
-            if all(any(differences(item, each)) for each in found):
+            if all(any(differences(item, candidate)) for candidate in actual):
                 yield f"{path}: lacks {_short(item)}"
-    elif len(saved) != len(found):
-        yield f"{path}: had {len(saved)} items, has {len(found)}: {_short(found)}"
+    elif len(saved) != len(actual):
+        yield f"{path}: had {len(saved)} items, has {len(actual)}: {_short(actual)}"
     else:
-        for index, pair in enumerate(zip(saved, found, strict=True)):
+        for index, pair in enumerate(zip(saved, actual, strict=True)):
             yield from differences(*pair, f"{path}[{index}]")
 
 

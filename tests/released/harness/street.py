@@ -96,8 +96,8 @@ class Street:
         new = self._machine.enter_context(Neighbour(self._machine, name))
         new.start(release, has_web=has_web)
         for other in self.peers:
-            for one, two in (new, other), (other, new):
-                one.publish({"type": "contact", "contact": two.id, "following": True})
+            for follower, followed in (new, other), (other, new):
+                follower.publish({"type": "contact", "contact": followed.id, "following": True})
         self.peers.append(new)
         self._connect(new)
         return new
@@ -115,14 +115,14 @@ class Street:
     def apart(self, *some: Neighbour) -> Iterator[None]:
         """Cut some peers off from the others, between two syncs."""
         self.sync()
-        for one, other in product(some, {*self.peers} - {*some}):
-            one.client.call("gossip.disconnect", other.address)
-            other.client.call("gossip.disconnect", one.address)
+        for inside, outside in product(some, {*self.peers} - {*some}):
+            inside.client.call("gossip.disconnect", outside.address)
+            outside.client.call("gossip.disconnect", inside.address)
         try:
             yield
         finally:
-            for each in some:
-                self._connect(each)
+            for peer in some:
+                self._connect(peer)
         self.sync()
 
     def _connect(self, peer: Neighbour) -> None:

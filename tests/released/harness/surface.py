@@ -49,34 +49,34 @@ def parameters_of(function: Any) -> list[tuple[str, str, bool]] | None:
     """Return name, kind and whether it is required; None for what cannot be called."""
     with suppress(TypeError, ValueError):
         return [
-            (each.name, each.kind.name, each.default is each.empty)
-            for each in signature_of(function).parameters.values()
+            (parameter.name, parameter.kind.name, parameter.default is parameter.empty)
+            for parameter in signature_of(function).parameters.values()
         ]
     return None
 
 
-def describe(thing: Any) -> dict[str, Any]:
+def describe(subject: Any) -> dict[str, Any]:
     """Return the parameters of a thing, under the empty name, and of its public members."""
-    kind = thing if isinstance(thing, type) else type(thing)
+    kind = subject if isinstance(subject, type) else type(subject)
     foreign = [base for base in kind.__mro__ if not base.__module__.startswith("lichen.")]
     inherited = {name for base in foreign for name in dir(base)}
-    members = {"": parameters_of(thing)}
-    for name in dir(thing) if kind not in foreign else ():
+    members = {"": parameters_of(subject)}
+    for name in dir(subject) if kind not in foreign else ():
         if not name.startswith("_") and name not in inherited:
-            members[name] = parameters_of(getattr(thing, name, None))
+            members[name] = parameters_of(getattr(subject, name, None))
     return members
 
 
-def check(label: str, thing: Any, saved: dict[str, Any]) -> Iterator[str]:
+def check(label: str, subject: Any, saved: dict[str, Any]) -> Iterator[str]:
     for name, parameters in saved.items():
-        place = f"{label}.{name}" if name else label
-        if name and not hasattr(thing, name):
-            yield f"{place} is missing"
+        full_name = f"{label}.{name}" if name else label
+        if name and not hasattr(subject, name):
+            yield f"{full_name} is missing"
         elif parameters is not None:
             try:
-                check_parameters(getattr(thing, name) if name else thing, parameters)
+                check_parameters(getattr(subject, name) if name else subject, parameters)
             except TypeError as error:
-                yield f"{place}: {error}"
+                yield f"{full_name}: {error}"
 
 
 def check_parameters(function: Any, saved: list[tuple[str, str, bool]]) -> None:
@@ -94,29 +94,31 @@ def check_parameters(function: Any, saved: list[tuple[str, str, bool]]) -> None:
     by_position = Parameter.POSITIONAL_ONLY
     by_keyword = Parameter.KEYWORD_ONLY
     for only_required in (False, True):
-        for positional, named in (
+        for positional_kinds, keyword_kinds in (
             ((by_position, EITHER), (by_keyword,)),
             ((by_position,), (EITHER, by_keyword)),
         ):
-            args = names(*positional, only_required=only_required)
-            keywords = dict.fromkeys(names(*named, only_required=only_required))
+            args = names(*positional_kinds, only_required=only_required)
+            keywords = dict.fromkeys(names(*keyword_kinds, only_required=only_required))
             bound = signature.bind(*args, **keywords).arguments
-            for name, each in signature.parameters.items():
-                if name in args and each.kind == EITHER and bound.get(name) != name:
+            for name, parameter in signature.parameters.items():
+                if name in args and parameter.kind == EITHER and bound.get(name) != name:
                     raise TypeError(f"{name} has another position")
     for kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
-        if names(kind) and all(each.kind != kind for each in signature.parameters.values()):
+        if names(kind) and all(
+            parameter.kind != kind for parameter in signature.parameters.values()
+        ):
             raise TypeError(f"takes no {kind.description} arguments")
 
 
 def check_names(saved: dict[str, Any]) -> Iterator[str]:
     for name, members in saved.items():
         try:
-            thing = pkgutil.resolve_name(name)
+            subject = pkgutil.resolve_name(name)
         except (ImportError, AttributeError) as error:
             yield f"{name}: {error}"
         else:
-            yield from check(name, thing, members)
+            yield from check(name, subject, members)
 
 
 def check_modules(paths: list[str]) -> Iterator[str]:
@@ -145,21 +147,21 @@ def commands() -> dict[str, Any]:
 
 def synonyms() -> dict[str, str]:
     return {
-        f"{path} {word}": f"{path} {name}"
+        f"{path} {synonym}": f"{path} {name}"
         for path, command in walk("lichen", root_command())
-        for word, name in getattr(command, "synonyms", {}).items()
+        for synonym, name in getattr(command, "synonyms", {}).items()
     }
 
 
 def describe_command(command: click.Command) -> dict[str, Any]:
     options = {}
     arguments = []
-    for each in command.params:
-        choices = dict.fromkeys(getattr(each.type, "choices", ()), True)
-        form = {"required": each.required, "count": each.nargs, "choices": choices}
-        if isinstance(each, click.Option):
-            form |= {"flag": each.is_flag or each.count, "repeats": each.multiple}
-            options |= dict.fromkeys([*each.opts, *each.secondary_opts], form)
+    for parameter in command.params:
+        choices = dict.fromkeys(getattr(parameter.type, "choices", ()), True)
+        form = {"required": parameter.required, "count": parameter.nargs, "choices": choices}
+        if isinstance(parameter, click.Option):
+            form |= {"flag": parameter.is_flag or parameter.count, "repeats": parameter.multiple}
+            options |= dict.fromkeys([*parameter.opts, *parameter.secondary_opts], form)
         else:
             arguments.append(form)
     return {"options": options, "arguments": dict(enumerate(arguments))}

@@ -107,7 +107,7 @@ def reads() -> list[list[Any]]:
 
 def writes() -> list[list[Any]]:
     dry = {"dryRun": True}
-    place = "root fork branch answers channel contentWarning people"
+    placement_members = "root fork branch answers channel contentWarning people"
     when = {"start": "2026-07-01T10:00", "zone": "UTC"}
     details = "end location description image imageName"
     offer = "way kind text area image quantity price from days replaces language"
@@ -115,7 +115,7 @@ def writes() -> list[list[Any]]:
     return [
         ["messagesByType", {"type": "vote"}],  # these two create indexes on first use
         ["links", {"dest": "$post"}],
-        *forms("social.post", place, text="Hello @Ben #garden", asWritten=False, **dry),
+        *forms("social.post", placement_members, text="Hello @Ben #garden", asWritten=False, **dry),
         *forms("social.post", text="Aside", root="$reply", fork=True, **dry),
         *once("social.post", text="So", root="$post", branch="$reply", answers="$reply", **dry),
         *once("social.post", text="So", root="$post", branch=["$reply"], channel="#Peas", **dry),

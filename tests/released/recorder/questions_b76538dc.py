@@ -18,7 +18,7 @@ def reads() -> list[list[Any]]:
         *once("groups.members", group="$club_group"),
         *forms("social.followsByName", name="ben"),
         *forms("social.locate", id="$reply", private=False),
-        *(["social.locate", {"id": each, "private": True}] for each in ("$letter", "$rota")),
+        *(["social.locate", {"id": key, "private": True}] for key in ("$letter", "$rota")),
         *once("social.locate", id="$after_change", private=True),
         *once("social.locate", id=NO_MESSAGE),
         *forms("poster.show", circle="$club"),

@@ -111,7 +111,10 @@ def writes() -> list[list[Any]]:
         *once("circles.invite", circle="$house", people=["$cleo"]),
         *forms("circles.handOver", circle="$lane", to="$ben"),
         *once("social.answerMove", answer="accept", dryRun=True, **move),
-        *(["social.answerMove", *move.values(), each] for each in ("accept", "undo", "dismiss")),
+        *(
+            ["social.answerMove", *move.values(), answer]
+            for answer in ("accept", "undo", "dismiss")
+        ),
         *forms("activity.dismissRequests", "upTo", id="$gus"),
         *once("market.accept", offer="$jam", quantity="1", price="3 EUR"),
         *once("publish", type="note", text="By hand"),

@@ -61,7 +61,7 @@ def save(name: str, value: Any) -> None:
 
 def modules_of(kind: str) -> list[Any]:
     """Return the scenarios or the questions up to this release, the oldest first."""
-    names = [f"{kind}_{each}" for each in RELEASES[: RELEASES.index(RELEASE) + 1]]
+    names = [f"{kind}_{release}" for release in RELEASES[: RELEASES.index(RELEASE) + 1]]
     return [import_module(name) for name in names if find_spec(name)]
 
 
@@ -112,8 +112,10 @@ def peer_questions() -> dict[str, list[Any]]:
     questions = defaultdict(list)
     for module in modules_of("questions"):
         is_own = module.__name__.endswith(COMMIT)
-        for group, asked in module.peer_questions(RELEASE.ids).items():
-            questions[group] += [each for each in asked if is_own or not is_variant(each)]
+        for group, group_questions in module.peer_questions(RELEASE.ids).items():
+            questions[group] += [
+                question for question in group_questions if is_own or not is_variant(question)
+            ]
     return questions
 
 
@@ -124,15 +126,15 @@ def record_answers() -> None:
         questions = {
             group: [
                 question
-                for question, answer in zip(asked, trial[group], strict=True)
+                for question, answer in zip(group_questions, trial[group], strict=True)
                 if not isinstance(question, Lenient if "error" in answer else WithRecipients)
             ]
-            for group, asked in questions.items()
+            for group, group_questions in questions.items()
         }
     runs = [ask(questions, *run) for run in RUNS]
     saved = defaultdict(list)
-    for group, asked in questions.items():
-        for question, *answers in zip(asked, *(run[group] for run in runs), strict=True):
+    for group, group_questions in questions.items():
+        for question, *answers in zip(group_questions, *(run[group] for run in runs), strict=True):
             saved[group].append([question, stable(answers, f"{RELEASE.label(question)} -> ")])
     save("answers", saved)
 
@@ -153,7 +155,9 @@ def record_stories() -> None:
         if RELEASE not in since(stories.FIRST_RELEASES.get(name, "d883760c")):
             continue
         runs = [play(story, *run) for run in RUNS]
-        saved[name] = {each: stable([run[each] for run in runs], f"{each} -> ") for each in runs[0]}
+        saved[name] = {
+            label: stable([run[label] for run in runs], f"{label} -> ") for label in runs[0]
+        }
     save("stories", saved)
 
 
@@ -163,8 +167,8 @@ def record_servers() -> None:
         questions = defaultdict(list)
         runs = []
         for module in modules_of("questions"):
-            for group, asked in module.server_questions(kind, RELEASE.ids).items():
-                questions[group] += asked
+            for group, group_questions in module.server_questions(kind, RELEASE.ids).items():
+                questions[group] += group_questions
         for later_s, _ in RUNS:
             with fresh_machine(later_s) as machine:
                 runs.append(ask_server(machine, kind, questions))
@@ -179,7 +183,7 @@ def describe_names(machine: Machine, objects: dict[str, Any]) -> dict[str, Any]:
         return json.loads(machine.python(HARNESS / "surface.py", "describe", *names))
 
     def only(members: dict[str, Any], wanted: set[str]) -> dict[str, Any]:
-        return {name: each for name, each in members.items() if name in wanted}
+        return {name: parameters for name, parameters in members.items() if name in wanted}
 
     if not (file := SOURCE / "tests/sdk/public.txt").exists():
         offered = (RELEASE.folder / "offered.txt").read_text().split()
@@ -187,8 +191,8 @@ def describe_names(machine: Machine, objects: dict[str, Any]) -> dict[str, Any]:
     public = public_names(shutil.copyfile(file, RELEASE.folder / "public.txt"))
     anywhere = set().union(*public.values())
     return {
-        "names": {name: only(each, public[name]) for name, each in describe(public).items()},
-        "objects": {code: only(each, anywhere) for code, each in objects.items()},
+        "names": {name: only(members, public[name]) for name, members in describe(public).items()},
+        "objects": {code: only(members, anywhere) for code, members in objects.items()},
     }
 
 

@@ -55,8 +55,8 @@ class Scenario:
         self._running.pop(peer).close()
         for other in self.peers:
             other.answer_call("conn.forget", peer.started["addresses"][0])
-        for each in self.machine.outputs(peer.home, ["addresses"])[0]:
-            self.machine.outputs(peer.home, ["forget", each["address"]])
+        for entry in self.machine.outputs(peer.home, ["addresses"])[0]:
+            self.machine.outputs(peer.home, ["forget", entry["address"]])
 
     def do(self, peer: Peer, method: str, save: str = "", /, **options: Any) -> Any:
         """Call a method and let everybody receive the result. ``$name`` stands for an id."""

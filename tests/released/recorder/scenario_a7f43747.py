@@ -57,14 +57,14 @@ class Scenario(earlier.Scenario):
                 self.do(anna, "git.sync", repo="$almanac")
 
     def found_private(self, name: str, steward: Peer, *members: Peer) -> None:
-        people = [each.id for each in members]
+        people = [member.id for member in members]
         self.do(steward, "circles.create", name, name=name.title(), private=True, people=people)
         for peer in members:
             self.do(peer, "groups.acceptCircle", circle=name.title())
         until(lambda: steward.call("circles.get", self.ids[name])["memberCount"] > len(members))
         self.settle()
         group = steward.call("circles.get", self.ids[name])["group"]
-        (row,) = (each for each in steward.call("groups.list") if each["id"] == group)
+        (row,) = (listed for listed in steward.call("groups.list") if listed["id"] == group)
         self.ids[f"{name}_group"] = group
         self.ids[f"{name}_root"] = row["root"]
 
@@ -160,9 +160,9 @@ class Scenario(earlier.Scenario):
         ids["street_clock"] = hana.call("getVectorClock")
 
         def is_saved() -> bool:
-            entries = [each for each, _ in JournalFile(path, keyring).read() if each]
-            ends = {feed: last for each in entries for feed, last in each.all_ends().items()}
-            return ends == ids["street_clock"] and any(each.pictures for each in entries)
+            entries = [entry for entry, _ in JournalFile(path, keyring).read() if entry]
+            ends = {feed: last for entry in entries for feed, last in entry.all_ends().items()}
+            return ends == ids["street_clock"] and any(entry.pictures for entry in entries)
 
         until(is_saved)
 

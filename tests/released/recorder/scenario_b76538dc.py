@@ -74,7 +74,7 @@ class Scenario(earlier.Scenario):
         do(cleo, "polls.ask", "left_behind", circle="$club", title="A match", **dates)
         do(ben, "polls.answer", id="$left_behind", choices=[0])
         do(anna, "circles.removeForGood", circle="$club", people=[cleo.id])
-        until(lambda: "key" in [each["event"] for each in ben.call("circles.minutes", club)])
+        until(lambda: "key" in [entry["event"] for entry in ben.call("circles.minutes", club)])
         self.settle()
         do(ben, "groups.write", "after_change", group="$club_group", text="Under the second key")
         assert not cleo.client.get(self.ids["after_change"], private=True).content
@@ -145,9 +145,9 @@ class Scenario(earlier.Scenario):
 def envelope_keys(steward: Peer, group: str) -> dict[str, str]:
     """Return the first and the second key of a group, in hexadecimal."""
     contents = steward.published_after(0)
-    additions = [each for each in contents if each.get("type") == "group/add-member"]
-    (first,) = {each["groupKey"] for each in additions if each["recps"][0] == group}
-    (second,) = {key for each in contents for key in parse_keys(each) if key.group == group}
+    additions = [content for content in contents if content.get("type") == "group/add-member"]
+    (first,) = {addition["groupKey"] for addition in additions if addition["recps"][0] == group}
+    (second,) = {key for content in contents for key in parse_keys(content) if key.group == group}
     return {"first": base64.b64decode(first).hex(), "second": second.recipient.key.hex()}
 
 

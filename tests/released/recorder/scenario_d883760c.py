@@ -121,10 +121,14 @@ class Scenario(earlier.Scenario):
         for kind, (options, bens, cleos) in QUESTIONS.items():
             for state in ("open", "closed"):
                 name = f"{state}_{kind.replace('-', '_')}"
-                asked = {"kind": kind, "title": f"The {state} {kind}", "body": "Please *answer*."}
+                question = {
+                    "kind": kind,
+                    "title": f"The {state} {kind}",
+                    "body": "Please *answer*.",
+                }
                 if name == "closed_sign_up":  # nobody closes it; it ends before a replay begins
-                    asked["until"] = "2026-06-01 10:30"
-                do(anna, "polls.ask", name, circle="$lane", **asked, **options)
+                    question["until"] = "2026-06-01 10:30"
+                do(anna, "polls.ask", name, circle="$lane", **question, **options)
                 do(ben, "polls.answer", id=f"${name}", choices=[bens], reason="It suits me")
                 do(cleo, "polls.answer", id=f"${name}", choices=[cleos])
         do(anna, "polls.answer", id="$closed_date", choices=[0], maybe=[1])
@@ -139,9 +143,9 @@ class Scenario(earlier.Scenario):
         money = {"kind": "pledge", "title": "A stove", "options": ["100"], "unit": "EUR"}
         do(anna, "polls.ask", "house_pledge", circle="$house", **money)
         do(ben, "polls.answer", id="$house_pledge", choices=["100"], amount="40")
-        places = {"group": {"group": "$group"}, "chat": {"to": [anna.id]}, "public": {}}
-        for name, place in places.items():
-            do(cleo, "polls.ask", f"{name}_poll", kind="proposal", title="A picnic", **place)
+        audiences = {"group": {"group": "$group"}, "chat": {"to": [anna.id]}, "public": {}}
+        for name, audience in audiences.items():
+            do(cleo, "polls.ask", f"{name}_poll", kind="proposal", title="A picnic", **audience)
             do(anna, "polls.answer", id=f"${name}_poll", choices=["agree"])
 
     def circles_of_circles(self) -> None:
@@ -178,9 +182,11 @@ class Scenario(earlier.Scenario):
                 if owner.call("lichen.shares")["given"]["confirmed"] == count:
                     break
             lost = f"{owner.home}-lost"
-            ((asked,),) = self.machine.outputs(lost, ["shares", "ask"])
-            self.ids[f"{owner.home}_request"] = asked["request"]
-            answer = self.run(self.cleo, f"shares answer {owner.id} --yes <<< '{asked['request']}'")
+            ((appeal,),) = self.machine.outputs(lost, ["shares", "ask"])
+            self.ids[f"{owner.home}_request"] = appeal["request"]
+            answer = self.run(
+                self.cleo, f"shares answer {owner.id} --yes <<< '{appeal['request']}'"
+            )
             collected = self.machine.command(lost, ["shares", "collect", "<<<", answer["answer"]])
             assert collected["exit"] == 3, collected
 
@@ -217,8 +223,8 @@ class Scenario(earlier.Scenario):
         self.run(anna, "reach introduce --limit 1GB")
 
     def files(self) -> None:
-        ((shown,),) = self.machine.outputs("anna", ["identity", "words", "--reveal"])
-        (self.machine.folder / "words.txt").write_text(" ".join(shown["words"]))
+        ((revealed,),) = self.machine.outputs("anna", ["identity", "words", "--reveal"])
+        (self.machine.folder / "words.txt").write_text(" ".join(revealed["words"]))
         (self.machine.folder / "stick").mkdir()
         self.machine.outputs(
             "anna",
@@ -258,7 +264,7 @@ class Scenario(earlier.Scenario):
             until(lambda: station.call("lichen.radio")["modems"][0]["state"] == "ready")
             station.client.publish({"type": "post", "text": "With a call sign"})
             until(has_all)
-            self.ids["on_air"] = [each.key for each in station.client.feed(station.id)]
+            self.ids["on_air"] = [message.key for message in station.client.feed(station.id)]
             for peer in (station, receiver):
                 peer.call("lichen.removeRadio")
                 self.stop(peer)

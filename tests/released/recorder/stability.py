@@ -46,18 +46,20 @@ def stable(values: Sequence[Any], path: str) -> Any:
     """Return what the answers of several runs have in common, with placeholders for the rest."""
     first = values[0]
     kind = TYPES[type(values[0])]
-    if any(TYPES[type(each)] != kind for each in values):
+    if any(TYPES[type(answer)] != kind for answer in values):
         return ANY
     if path.rpartition(".")[2] in MACHINE_KEYS or _is_type_only(path):
         return kind
     if isinstance(first, dict):
-        names = [name for name in first if all(name in each for each in values)]
-        common = {name: stable([each[name] for each in values], f"{path}.{name}") for name in names}
+        names = [name for name in first if all(name in answer for answer in values)]
+        common = {
+            name: stable([answer[name] for answer in values], f"{path}.{name}") for name in names
+        }
         for mark in first.keys() & WORDING_KEYS:
             common |= {name: TYPES[type(first[name])] for name in first.keys() & WORDING_KEYS[mark]}
         return common
     if isinstance(first, list) and len(set(map(len, values))) == 1:
-        items = [stable(each, f"{path}[]") for each in zip(*values, strict=True)]
-        distinct = {repr(each): each for each in items}.values()
+        items = [stable(column, f"{path}[]") for column in zip(*values, strict=True)]
+        distinct = {repr(item): item for item in items}.values()
         return [AT_LEAST, *distinct] if _is_unordered(path) else items
-    return first if all(each == first for each in values) and not _is_simulated(path) else kind
+    return first if all(answer == first for answer in values) and not _is_simulated(path) else kind

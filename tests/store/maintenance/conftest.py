@@ -89,14 +89,14 @@ class Peer:
 
     def number_of(self, feed: str, sequence: int) -> int:
         db = apsw.Connection(str(self.log))
-        found = db.execute(
+        number = db.execute(
             "SELECT received_no FROM messages JOIN feeds USING (feed_no)"
             " WHERE feed = ? AND sequence = ?",
             (feed, sequence),
         ).get
         db.close()
-        assert isinstance(found, int)
-        return found
+        assert isinstance(number, int)
+        return number
 
     def overwrite_page(self, page: int, with_bytes: bytes = b"\xa5" * 64) -> None:
         """Damage the beginning of a page of the log; the first page is number 1."""

@@ -60,8 +60,8 @@ def test_what_is_in_it(peer: Peer, tmp_path: Path) -> None:
     names = {path.name for path in (tmp_path / "backup").iterdir()}
     assert names == {"log.db", "local.db", "blobs", "manifest.json"}
     assert not is_exposed(tmp_path / "backup")
-    kept = json.loads((tmp_path / "backup" / "manifest.json").read_text())
-    assert kept["messages"] == 181
+    saved_manifest = json.loads((tmp_path / "backup" / "manifest.json").read_text())
+    assert saved_manifest["messages"] == 181
     [blob] = [path for path in (tmp_path / "backup/blobs").rglob("*") if path.is_file()]
     assert blob.stat().st_nlink == 2
 

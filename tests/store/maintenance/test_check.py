@@ -117,9 +117,9 @@ def test_spoilt_proof_of_a_fork(peer: Peer) -> None:
 def test_damaged_page_names_all_feeds_on_it(peer: Peer) -> None:
     page = peer.page_of(b"35 of 60")
     peer.overwrite_page(page)
-    named = peer.named(Depth.CHAIN)
-    assert set(named) <= {peer.ada.id, peer.bob.id, peer.me.id}
-    assert len(named) >= 1
+    damaged_feeds = peer.named(Depth.CHAIN)
+    assert set(damaged_feeds) <= {peer.ada.id, peer.bob.id, peer.me.id}
+    assert len(damaged_feeds) >= 1
     assert "log" in {damage.place for damage in peer.check(Depth.CHAIN).damages}
 
 

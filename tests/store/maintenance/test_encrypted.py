@@ -250,11 +250,11 @@ def test_wrong_words_are_not_called_damage(peer: Peer, stick: Path, home: Path) 
 def test_the_newest_own_backup_is_taken(peer: Peer, stick: Path, home: Path) -> None:
     me = peer.me.identity
     new, oldest, old = (back_up(peer, stick, now_ms) for now_ms in (1.3e12, 1.1e12, 1.2e12))
-    theirs = Path(shutil.copytree(KEPT, stick / "theirs"))
+    strangers_backup = Path(shutil.copytree(KEPT, stick / "theirs"))
     (stick / "holiday").mkdir()
     (stick / "letter.txt").touch()
-    assert [(each.path, each.belongs_to(me)) for each in find_backups(stick)] == [
-        (theirs, False), (new, True), (old, True), (oldest, True),
+    assert [(backup.path, backup.belongs_to(me)) for backup in find_backups(stick)] == [
+        (strangers_backup, False), (new, True), (old, True), (oldest, True),
     ]  # fmt: skip
     assert find_backups(stick / "holiday") == find_backups(stick / "absent") == []
     work = restore(stick, home, me)
@@ -275,7 +275,7 @@ def test_a_backup_that_is_given_up_leaves_the_files_of_others(
 ) -> None:
     plain = Backup(peer.directory, stick / "plain", has_secret=False, program="", now_ms=0)
     steps = (begin(peer, stick) if is_encrypted else plain).run()
-    next(each for each in steps if each.stage in {"verify", "blobs"})
+    next(step for step in steps if step.stage in {"verify", "blobs"})
     [folder] = stick.iterdir()
     (folder / "tax.pdf").touch()
     steps.close()
@@ -287,7 +287,7 @@ def test_a_backup_that_is_given_up_leaves_the_files_of_others(
 def test_a_failed_restore_leaves_the_files_of_others(peer: Peer, stick: Path, home: Path) -> None:
     backup = back_up(peer, stick)
     steps = EncryptedRestore(backup, home, peer.me.identity).run()
-    next(each for each in steps if each.stage == "decrypt")
+    next(step for step in steps if step.stage == "decrypt")
     (home / "tax.pdf").touch()
     max(backup.iterdir()).unlink()
     with pytest.raises(BackupDamaged):
@@ -312,15 +312,15 @@ def test_a_newer_format_is_refused(
 )
 def test_only_the_files_of_a_backup_are_unpacked(name: str, stick: Path, home: Path) -> None:
     """Even if they are validly encrypted. The log is refused for its newer format."""
-    [found] = find_backups(KEPT)
-    assert found.header is not None
-    key, _ = parts.derive_key(STRANGER, found.header.salt)
-    text = b"".join(parts.read_parts(KEPT, found.header, key))
+    [backup] = find_backups(KEPT)
+    assert backup.header is not None
+    key, _ = parts.derive_key(STRANGER, backup.header.salt)
+    text = b"".join(parts.read_parts(KEPT, backup.header, key))
     if name == "log.db":
         text = re.sub(rb'"format":\d}}', b'"format":9}}', text)
     else:
         text = struct.pack(">BQ", len(name), 1) + name.encode("latin-1") + b"x" + text
-    list(parts.write_parts(stick, found.header, key, [text], PART_BYTES))
+    list(parts.write_parts(stick, backup.header, key, [text], PART_BYTES))
     with pytest.raises(NewerFormat if name == "log.db" else BackupDamaged):
         restore(stick, home, STRANGER)
     assert list(home.parent.iterdir()) == [stick]
@@ -367,14 +367,14 @@ def test_refused_backups_leave_nothing(peer: Peer, stick: Path) -> None:
 def test_a_failing_disk_is_named_and_nothing_is_left(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module, step, fault, hint in (
+    for module, step, error_number, hint in (
         (plain, "_copy_pages", errno.ENOSPC, f"space on the disk of {peer.directory},"),
         (disk, "flush", errno.ENOSPC, f"space on the disk of {stick},"),
         (disk, "flush", errno.EIO, f"disk of {stick} is connected"),
     ):
 
-        def fail(*_: object, fault: int = fault) -> None:
-            raise OSError(fault, os.strerror(fault))
+        def fail(*_: object, error_number: int = error_number) -> None:
+            raise OSError(error_number, os.strerror(error_number))
 
         with monkeypatch.context() as broken, pytest.raises(StoreWriteFailed) as caught:  # noqa: PT012
             broken.setattr(module, step, fail)
@@ -400,12 +400,12 @@ def test_a_stick_that_is_removed_at_any_step(peer: Peer, stick: Path) -> None:
 def test_a_stick_that_loses_data_gets_no_backup(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for owner, step, fault in (
+    for owner, step, faulty_step in (
         (Path, "replace", lambda _, to: to.mkdir()),
         (parts, "drop_from_cache", lambda path: flip(path, 200)),
     ):
         with monkeypatch.context() as broken:
-            broken.setattr(owner, step, fault)
+            broken.setattr(owner, step, faulty_step)
             with pytest.raises(BackupRefused, match="did not return what was written"):
                 back_up(peer, stick)
         assert_nothing_left(peer, stick)
@@ -505,9 +505,9 @@ def killed_at_each_step(task: str, source: Path, target: Path, me: Identity) -> 
 def test_a_killed_backup_or_removal_is_cleared_by_the_next(peer: Peer, stick: Path) -> None:
     me = peer.me.identity
     for _ in killed_at_each_step("backup", peer.directory, stick, me):
-        for found in find_backups(stick):
-            list(Verification(found.path, me).run())
-            shutil.rmtree(found.path)
+        for backup in find_backups(stick):
+            list(Verification(backup.path, me).run())
+            shutil.rmtree(backup.path)
         for path in stick.iterdir():
             with pytest.raises(BackupRefused, match="never finished"):
                 list(Verification(path, me).run())

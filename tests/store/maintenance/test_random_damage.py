@@ -45,8 +45,8 @@ def scramble_block(content: bytearray, _page_bytes: int, rng: random.Random) -> 
 
 
 def swap_pages(content: bytearray, page_bytes: int, rng: random.Random) -> None:
-    one, other = (any_page(content, page_bytes, rng, first=1) for _ in range(2))
-    content[one], content[other] = content[other], content[one]
+    first_page, second_page = (any_page(content, page_bytes, rng, first=1) for _ in range(2))
+    content[first_page], content[second_page] = content[second_page], content[first_page]
 
 
 def any_page(content: bytearray, page_bytes: int, rng: random.Random, first: int = 0) -> slice:
@@ -77,7 +77,7 @@ def test_any_damage_is_repaired(peer: Peer, seed: int) -> None:
     peer.check(Depth.CHAIN)
     damages = peer.check().damages
     repaired = peer.repair()
-    assert repaired.is_log_new == any(each.place in {"log", "feed", "fork"} for each in damages)
+    assert repaired.is_log_new == any(damage.place in {"log", "feed", "fork"} for damage in damages)
     assert peer.check().damages == []
     store = peer.open()
     written = {m.key: m.data for who in (peer.me, peer.ada, peer.bob) for m in who.messages}
@@ -136,7 +136,7 @@ def change_value(peer: Peer, rng: random.Random) -> str:
 
 @pytest.mark.parametrize("seed", range(SEEDS * 3))
 def test_what_a_check_calls_whole_opens(peer: Peer, seed: int) -> None:
-    said = change_value(peer, random.Random(seed))
+    change = change_value(peer, random.Random(seed))
     is_whole = not peer.check().damages
     try:
         store = peer.open()
@@ -144,11 +144,11 @@ def test_what_a_check_calls_whole_opens(peer: Peer, seed: int) -> None:
         store.wait_folded().result(10)
         store.close()
     except StoreError:
-        assert not is_whole, said
+        assert not is_whole, change
     peer.repair()
-    assert peer.check().damages == [], said
+    assert peer.check().damages == [], change
     store = peer.open()
     store.wait_folded().result(10)
     for who in (peer.me, peer.ada, peer.bob):
         store.ingest(who.sent).result(30)
-        assert store.log.received(who.id) == 60, said
+        assert store.log.received(who.id) == 60, change

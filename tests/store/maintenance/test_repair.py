@@ -239,7 +239,7 @@ def test_without_hard_links_the_old_log_is_copied(
 def test_own_messages_that_cannot_be_joined_to_the_log_are_not_forgotten(
     peer: Peer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They are moved before the old log; if killed in between, the peer must not publish."""
+    """Own messages are moved before the old log, so a peer killed in between must not publish."""
     spoil(peer, peer.ada, 41)
     store = peer.open()
     reader = apsw.Connection(str(peer.log), flags=apsw.SQLITE_OPEN_READONLY)

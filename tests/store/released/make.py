@@ -32,22 +32,26 @@ def tell(store: Any, peers: list[str]) -> dict[str, Any]:
     # This runs with the release and with the current code, which has separate objects for these.
     marks = getattr(local, "read_marks", local)
     drafts = local.drafts() if marks is local else local.drafts.all()
-    told = {
+    summary = {
         "own": store.own(),
-        "messages": {each.key: each.data.decode() for each in stored},
-        "order": [(each.received_no, each.received_ms, each.key) for each in stored],
+        "messages": {message.key: message.data.decode() for message in stored},
+        "order": [(message.received_no, message.received_ms, message.key) for message in stored],
         "unaudited": {
-            feed: [(each.first, each.last, each.source) for each in log.unaudited(feed)]
+            feed: [(span.first, span.last, span.source) for span in log.unaudited(feed)]
             for feed in sorted(log.unaudited_feeds())
         },
         "forked": sorted(log.forked()),
         "blobs": {blob: len(store.blobs.read(blob)) for blob in sorted(store.blobs.sizes())},
         "settings": local.settings(),
-        "drafts": {place: (each.text, each.saved_ms) for place, each in drafts.items()},
-        "read": {each.key: marks.read_to(each.key) for each in stored if marks.read_to(each.key)},
+        "drafts": {place: (draft.text, draft.saved_ms) for place, draft in drafts.items()},
+        "read": {
+            message.key: marks.read_to(message.key)
+            for message in stored
+            if marks.read_to(message.key)
+        },
         "addresses": [
-            (each.address, each.peer, each.autoconnect, each.failures, each.source)
-            for each in local.addresses()
+            (entry.address, entry.peer, entry.autoconnect, entry.failures, entry.source)
+            for entry in local.addresses()
         ],
         "clocks": {peer: local.load_clock(peer) for peer in peers},
         "distrusted": local.distrusted(),
@@ -55,7 +59,7 @@ def tell(store: Any, peers: list[str]) -> dict[str, Any]:
         "guard": (local.guard().is_guarded, local.guard().asked_peers),
         "end": local.log_end and (local.log_end.received_no, local.log_end.key),
     }
-    as_json: dict[str, Any] = json.loads(json.dumps(told))
+    as_json: dict[str, Any] = json.loads(json.dumps(summary))
     return as_json
 
 
@@ -117,8 +121,8 @@ def segment(key: str) -> str:
     """Return an id as it stands in the path of a page."""
     from lichen.node.interface.paths import segment_of  # noqa: PLC0415 (of the released version)
 
-    found: str = segment_of(key)
-    return found
+    path_segment: str = segment_of(key)
+    return path_segment
 
 
 def picture() -> bytes:
@@ -145,18 +149,18 @@ def remember(home: Path, people: list[Any]) -> dict[str, Any]:
     Auditor.start = lambda _auditor: None  # type: ignore[method-assign]
     store = open_store(home)
     store.local.begin_run()
-    for each in (late, twin, other):
-        batch = [RawMessage(m.author, m.sequence, m.data) for m in each.messages]
-        store.ingest(batch, source=bob.id, verifies_all=each is not late).result(WAIT_S)
+    for writer in (late, twin, other):
+        batch = [RawMessage(m.author, m.sequence, m.data) for m in writer.messages]
+        store.ingest(batch, source=bob.id, verifies_all=writer is not late).result(WAIT_S)
     store.local.save_address(SavedAddress(ADDRESS, bob.id, failures=2, source="lan"))
     store.local.save_clock(bob.id, dict(store.log.clock()))
     store.local.save_push(min(store.blobs.sizes()), [bob.id])
     store.local.save_guard(is_guarded=True, asked_peers=[bob.id]).result(WAIT_S)
     store.wait_folded().result(WAIT_S)
     store.local.end_run().result(WAIT_S)
-    told = tell(store, [bob.id])
+    summary = tell(store, [bob.id])
     store.close()
-    return told
+    return summary
 
 
 def open_store(home: Path) -> Any:
@@ -185,11 +189,11 @@ def main(name: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
         home = Path(folder) / "home"
         asyncio.run(live(home, people))
-        told = remember(home, people)
+        summary = remember(home, people)
         work = Backup(home, Path(folder) / "backup", has_secret=True, program=name, now_ms=1.7e12)
         assert list(work.run())
         assert not [file for file in home.glob("*-wal") if file.stat().st_size]
-        Path(folder, "told.json").write_text(json.dumps(told, ensure_ascii=False, indent=1))
+        Path(folder, "told.json").write_text(json.dumps(summary, ensure_ascii=False, indent=1))
         with tarfile.open(HERE / f"{name}.tar.gz", "w:gz") as packed:
             for part in ("home", "backup", "told.json"):
                 packed.add(Path(folder) / part, part, filter=nobodys)

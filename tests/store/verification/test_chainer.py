@@ -24,15 +24,15 @@ WAIT_S = 30
 
 @pytest.fixture
 def make_chainer() -> Iterator[MakeChainer]:
-    made: list[Chainer] = []
+    chainers: list[Chainer] = []
 
     def make(feed_format: ClassicFormat = FORMAT, *args: Any, **options: Any) -> Chainer:
         chainer = Chainer(feed_format, *args, is_alone=False, **options)
-        made.append(chainer)
+        chainers.append(chainer)
         return chainer
 
     yield make
-    for chainer in made:
+    for chainer in chainers:
         chainer.close()
         assert chainer._process is None
 
@@ -76,14 +76,16 @@ def test_texts_come_to_the_same_there_and_here(
     batch[12] = RawMessage(alice.id, 99, batch[12].data)
     batch[13] = RawMessage(alice.id, 14, batch[13].data, "bamboo")
     batch.append(spoilt)
-    found = pass_through(ready(make_chainer()), batch).result(WAIT_S)
-    assert found[10:14] == batch[10:14], "what is not what it claims to be goes on as it came"
-    assert all(isinstance(each, ChainedMessage) for each in found[:10] + found[14:70])
-    assert isinstance(found[70], Message), "a contact's signature is due"
-    assert isinstance(found[-1], ChainedMessage), "a wrong signature is not called right"
-    kept = [at for at in range(len(batch)) if at not in range(10, 14)]
-    here = chain_texts([each.data for each in batch], FORMAT).found()
-    assert [found[at] for at in kept] == [here[at] for at in kept]
+    candidates = pass_through(ready(make_chainer()), batch).result(WAIT_S)
+    assert candidates[10:14] == batch[10:14], "what is not what it claims to be goes on as it came"
+    assert all(
+        isinstance(candidate, ChainedMessage) for candidate in candidates[:10] + candidates[14:70]
+    )
+    assert isinstance(candidates[70], Message), "a contact's signature is due"
+    assert isinstance(candidates[-1], ChainedMessage), "a wrong signature is not called right"
+    genuine_indexes = [at for at in range(len(batch)) if at not in range(10, 14)]
+    here = chain_texts([message.data for message in batch], FORMAT).found()
+    assert [candidates[at] for at in genuine_indexes] == [here[at] for at in genuine_indexes]
 
 
 def test_lines_come_to_the_same_there_and_here(
@@ -93,41 +95,48 @@ def test_lines_come_to_the_same_there_and_here(
     alice.posts(3)
     lines = [b'{"key":"%%wrong","value":%b}' % alice.sent[0].data, alice.sent[1].data, b"", b"{}"]
     lines += [
-        b'{"key":"%b","value":%b}' % (each.key.encode(), each.data) for each in alice.messages
+        b'{"key":"%b","value":%b}' % (message.key.encode(), message.data)
+        for message in alice.messages
     ]
     block = b"\n".join(lines)
     chainer = make_chainer()
     assert chainer.chain_lines(block) is None, "there is no process yet"
-    asked = ready(chainer).chain_lines(block)
-    assert asked is not None
-    found = asked.result(WAIT_S)
-    assert found == chain_block(block, FORMAT)
-    assert [each is None for each in found.messages] == [False, False, True, True, *[False] * 3]
-    assert found.claimed == {0: "%wrong"}
+    future = ready(chainer).chain_lines(block)
+    assert future is not None
+    chained = future.result(WAIT_S)
+    assert chained == chain_block(block, FORMAT)
+    assert [message is None for message in chained.messages] == [
+        False,
+        False,
+        True,
+        True,
+        *[False] * 3,
+    ]
+    assert chained.claimed == {0: "%wrong"}
 
 
 def test_only_some_signatures_are_checked_there(author: MakeAuthor) -> None:
     alice = author(1)
     texts = ["\u00e9" if n % 10 == 0 else "e" for n in range(60)] + ["\u00e9"] * 60
     alice.write(*({"type": "post", "text": text} for text in texts))
-    data = [each.data for each in alice.sent]
-    for found, few in (
+    data = [message.data for message in alice.sent]
+    for chained, few in (
         (chain_texts(data, FORMAT), [0, 10, 20, 30, 40, 50]),
         (chain_block(b"\n".join(data), FORMAT), [0, 10, 30, 40]),
     ):
-        assert [at for at in found.verified if at < 60] == few, "of a file every third is left"
-        assert len(found.verified) <= 120 / VERIFIED_ONE_IN
-        assert {texts[at] for at in found.verified} == {"\u00e9"}, "no other is due"
+        assert [at for at in chained.verified if at < 60] == few, "of a file every third is left"
+        assert len(chained.verified) <= 120 / VERIFIED_ONE_IN
+        assert {texts[at] for at in chained.verified} == {"\u00e9"}, "no other is due"
 
 
 def test_signatures_are_those_of_the_network(author: MakeAuthor, make_chainer: MakeChainer) -> None:
     alice = author(1)
     alice.write(*({"type": "contact", "contact": alice.id} for _ in range(64)))
     keyed = ready(make_chainer(ClassicFormat(b"k" * 32), b"k" * 32))
-    found = pass_through(keyed, alice.sent).result(WAIT_S)
-    assert not any(isinstance(each, Message) for each in found)
-    found = pass_through(ready(make_chainer()), alice.sent).result(WAIT_S)
-    assert any(isinstance(each, Message) for each in found)
+    candidates = pass_through(keyed, alice.sent).result(WAIT_S)
+    assert not any(isinstance(candidate, Message) for candidate in candidates)
+    candidates = pass_through(ready(make_chainer()), alice.sent).result(WAIT_S)
+    assert any(isinstance(candidate, Message) for candidate in candidates)
 
 
 def test_batches_go_on_in_order(author: MakeAuthor, make_chainer: MakeChainer) -> None:
@@ -138,7 +147,7 @@ def test_batches_go_on_in_order(author: MakeAuthor, make_chainer: MakeChainer) -
     came: list[int] = []
 
     def onward(candidates: Sequence[Candidate]) -> Future[None]:
-        came.extend(each.sequence for each in candidates)
+        came.extend(candidate.sequence for candidate in candidates)
         future: Future[None] = Future()
         future.set_result(None)
         return future
@@ -175,7 +184,7 @@ def test_first_large_batch_starts_it_and_does_not_wait(
     until(lambda: chainer.is_ready)
     assert (
         pass_through(chainer, alice.sent).result(WAIT_S)
-        == chain_texts([each.data for each in alice.sent], FORMAT).found()
+        == chain_texts([message.data for message in alice.sent], FORMAT).found()
     )
 
 
@@ -184,19 +193,19 @@ def test_what_a_killed_process_owes_is_done_here(
 ) -> None:
     alice = author(1)
     alice.posts(500)
-    told: list[str] = []
-    chainer = ready(make_chainer(on_notice=told.append))
+    notices: list[str] = []
+    chainer = ready(make_chainer(on_notice=notices.append))
     assert chainer._process is not None
     process = chainer._process
     psutil.Process(process.pid).suspend()
     futures = [pass_through(chainer, alice.sent[at : at + 100]) for at in range(0, 500, 100)]
     futures.append(pass_through(chainer, alice.sent[:1]))
     process.kill()
-    found = [each for future in futures for each in future.result(WAIT_S)]
-    assert all(isinstance(each, ChainedMessage) for each in found)
-    assert [each.sequence for each in found] == [*range(1, 501), 1]
-    until(lambda: told)
-    assert f"exit {process.wait()}" in told[0]
+    candidates = [candidate for future in futures for candidate in future.result(WAIT_S)]
+    assert all(isinstance(candidate, ChainedMessage) for candidate in candidates)
+    assert [candidate.sequence for candidate in candidates] == [*range(1, 501), 1]
+    until(lambda: notices)
+    assert f"exit {process.wait()}" in notices[0]
     # From then on everything is done here.
     assert pass_through(chainer, alice.sent).result(WAIT_S) == alice.sent
     assert not chainer.is_ready
@@ -210,14 +219,14 @@ def test_process_that_does_not_start_is_not_missed(
 ) -> None:
     alice = author(1)
     alice.posts(100)
-    told: list[str] = []
-    chainer = make_chainer(command=command, on_notice=told.append)
+    notices: list[str] = []
+    chainer = make_chainer(command=command, on_notice=notices.append)
     for _ in range(3):
         assert pass_through(chainer, alice.sent).result(WAIT_S)
-    until(lambda: told)
+    until(lambda: notices)
     assert pass_through(chainer, alice.sent).result(WAIT_S) == alice.sent
-    assert len(told) == 1
-    assert "Traceback" not in told[0]
+    assert len(notices) == 1
+    assert "Traceback" not in notices[0]
 
 
 def test_idle_process_is_stopped_and_comes_again(
@@ -225,8 +234,8 @@ def test_idle_process_is_stopped_and_comes_again(
 ) -> None:
     alice = author(1)
     alice.posts(64)
-    told: list[str] = []
-    chainer = make_chainer(on_notice=told.append)
+    notices: list[str] = []
+    chainer = make_chainer(on_notice=notices.append)
     for _ in range(2):
         ready(chainer)
         with monkeypatch.context() as patch:
@@ -237,7 +246,7 @@ def test_idle_process_is_stopped_and_comes_again(
         assert not chainer.is_ready
         assert pass_through(chainer, alice.sent).result(WAIT_S) == alice.sent
         until(lambda: chainer._process is not None)
-    assert not told, "that it goes is as it should be"
+    assert not notices, "that it goes is as it should be"
 
 
 def test_closing_waits_for_what_is_owed_and_not_for_a_start(
@@ -294,6 +303,6 @@ def test_an_answer_that_makes_no_sense_is_done_without(
     alice = author(1)
     alice.posts(64)
     chainer = ready(make_chainer(command=(sys.executable, "-c", program)))
-    found = pass_through(chainer, alice.sent).result(WAIT_S)
-    assert found == chain_texts([each.data for each in alice.sent], FORMAT).found()
-    assert json.loads(found[0].data)["sequence"] == 1
+    candidates = pass_through(chainer, alice.sent).result(WAIT_S)
+    assert candidates == chain_texts([message.data for message in alice.sent], FORMAT).found()
+    assert json.loads(candidates[0].data)["sequence"] == 1

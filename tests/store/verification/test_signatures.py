@@ -14,9 +14,9 @@ MakeAuthor = Callable[[int], Any]
 
 
 def chained(message: RawMessage) -> ChainedMessage:
-    found = ClassicFormat().chain_alone(message)
-    assert isinstance(found, ChainedMessage)
-    return found
+    candidate = ClassicFormat().chain_alone(message)
+    assert isinstance(candidate, ChainedMessage)
+    return candidate
 
 
 @pytest.mark.parametrize("count", [0, 1, 3])

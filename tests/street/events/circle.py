@@ -20,7 +20,7 @@ NIGHT_DAYS = 0.9
 
 
 def _newcomers(street: Street) -> list[str]:
-    names = [each for each in NEWCOMERS if each not in street.people]
+    names = [name for name in NEWCOMERS if name not in street.people]
     return names[:1] if street.host.service and street.steward.peer else []
 
 

@@ -97,8 +97,8 @@ async def _check_open(street: Street) -> None:
 
 async def _stays_open(street: Street) -> bool:
     """Give the steward's peer all else that it needs to close the proposal."""
-    for one, other in itertools.combinations(street.running(), 2):
-        await street.dial(one, other)
+    for caller, callee in itertools.combinations(street.running(), 2):
+        await street.dial(caller, callee)
     await street.settle()
     if street.steward.peer is None:
         return True

@@ -19,8 +19,8 @@ TIDYINGS = ("hands_over", "removes_deputy", "dismisses_deputy")
 def _heirs(street: Street) -> list[str]:
     if street.steward.peer is None:
         return []
-    others = [each.name for each in street.members() if each is not street.steward]
-    return [each for each in others if not excuses.is_in_public_quarrel(street.model, each)]
+    others = [member.name for member in street.members() if member is not street.steward]
+    return [name for name in others if not excuses.is_in_public_quarrel(street.model, name)]
 
 
 def _can_go_on(street: Street, name: str | None) -> bool:
@@ -37,7 +37,7 @@ def _deputies(street: Street) -> list[str]:
 
 
 def _standbys(street: Street) -> list[str]:
-    """It is the deputy if the steward is lost with the host, and otherwise the steward."""
+    """Return who can take over: the steward, or the deputy if the steward is lost with the host."""
     is_steward_lost = street.steward.computer is street.host
     name = street.model.deputy() if is_steward_lost else street.model.steward()
     if street.lost_host or not _can_go_on(street, name):
@@ -49,7 +49,7 @@ def _tidyings(street: Street) -> list[str]:
     old = street.people.get(street.model.old_steward())
     if old is None or old.peer is None or old.other_keys or excuses.lacks_minutes(street, old):
         return []
-    return [f"{old.name} {each}" for each in TIDYINGS]
+    return [f"{old.name} {tidying}" for tidying in TIDYINGS]
 
 
 @event(_heirs, 3, "steward")
@@ -78,8 +78,8 @@ async def tidy(street: Street, name: str, how: str) -> None:
     peer = await deeds.ready(street, street.people[name])
     old = street.model.circles()[-2]
     deputy = street.people[street.model.of_kind("continue")[-1].actor]
-    others = [each for each in street.members() if each.name not in (name, deputy.name)]
-    heir = next((each for each in others if each.peer), deputy)
+    others = [member for member in street.members() if member.name not in (name, deputy.name)]
+    heir = next((member for member in others if member.peer), deputy)
     with suppress(ApiError):
         if how == "hands_over":
             await call(peer, "circles.handOver", circle=old, to=heir.feed)
@@ -104,12 +104,12 @@ async def take_over(street: Street, name: str) -> None:
     street.lost_host = street.computers.pop(lost.owner)
     street.old_host = None
     street.host_name = name
-    for each in street.people.values():
-        if each.computer is lost:
-            each.computer = None
+    for resident in street.people.values():
+        if resident.computer is lost:
+            resident.computer = None
     excuses.forget_losses(street)
-    for each in excuses.must_type_address(street, person.computer):
-        each.to_dial.append(name)
+    for computer in excuses.must_type_address(street, person.computer):
+        computer.to_dial.append(name)
     person.computer.origin = await deeds.open_site(street, person.computer)
     await call(peer, "host.takeOver", circle=street.circle, days=deeds.POSTER_DAYS)
     if person is not street.steward:
@@ -119,20 +119,26 @@ async def take_over(street: Street, name: str) -> None:
 
 @event(lambda street: excuses.ABSENCES if street.lost_host else (), 8, "host")
 async def lost_host_starts(street: Street, days: str) -> None:
-    """It was only switched off. For a while, its people write and vote with their old keys."""
+    """The lost host was only off. For a while, its people write and vote with their old keys."""
     lost = street.lost_host
     await let_days_pass(street, int(days))
     street.discarded.append(lost)
     await lost.start()
-    for each in street.running():
+    for computer in street.running():
         with suppress(ApiError):
-            await street.dial(lost, each)
+            await street.dial(lost, computer)
     await street.settle()
     for person in street.people.values():
-        for each in (person, *person.other_keys):
-            if lost.peer_of(each.feed):
-                there = Person(each.name, each.identity, lost, each.has_words, each.cookies)
-                await deeds.use_other_key(street, there, votes=each is not person)
+        for key_holder in (person, *person.other_keys):
+            if lost.peer_of(key_holder.feed):
+                there = Person(
+                    key_holder.name,
+                    key_holder.identity,
+                    lost,
+                    key_holder.has_words,
+                    key_holder.cookies,
+                )
+                await deeds.use_other_key(street, there, votes=key_holder is not person)
     await street.settle()
     await lost.stop()
 

@@ -16,7 +16,7 @@ VILLAGER = "vic"
 
 
 def _owners(street: Street) -> list[str]:
-    return [each for each in present(street) if not street.people[each].is_hosted]
+    return [name for name in present(street) if not street.people[name].is_hosted]
 
 
 @event(_owners, 0)
@@ -47,8 +47,13 @@ async def pledge(street: Street, name: str) -> None:
     """Pledge to act if two do. The steward asks when the first is ready to."""
     if not street.pledge:
         steward = await deeds.ready(street, street.steward)
-        asked = {"kind": "pledge", "title": "Clear the stream", "options": ["2"], "until": "300d"}
-        street.pledge = (await call(steward, "polls.ask", circle=street.circle, **asked))["id"]
+        question = {
+            "kind": "pledge",
+            "title": "Clear the stream",
+            "options": ["2"],
+            "until": "300d",
+        }
+        street.pledge = (await call(steward, "polls.ask", circle=street.circle, **question))["id"]
         await street.settle()
     peer = await deeds.ready(street, street.people[name])
     await call(peer, "polls.answer", id=street.pledge, choices=[0])
@@ -75,7 +80,7 @@ async def leave_late(street: Street, name: str) -> None:
     if (await call(steward, "polls.get", id=rota))["options"][0]["total"]:
         street.faults.append(f"6: {name} has left, and still has a shift")
     circle = await call(steward, "circles.get", circle=street.circle)
-    is_told = any(each["code"] == "left" for each in circle["notes"])
+    is_told = any(note["code"] == "left" for note in circle["notes"])
     if leaver.keyring.id in circle["members"] and not is_told:
         street.faults.append(f"6: {name} has left, and the steward is not told")
     await call(steward, "polls.close", id=fence, anyway=True)
@@ -95,9 +100,9 @@ async def release_joins(street: Street) -> None:
     street.released = released = ReleasedPeer(street.folder / NAME)
     identity = await released.set_up()
     street.people[NAME] = Person(NAME, identity, None)
-    for each in dict.fromkeys([steward, street.host.service]):
-        await deeds.follow(each, identity.id)
-        await released.run("follow", each.keyring.id)
+    for peer in dict.fromkeys([steward, street.host.service]):
+        await deeds.follow(peer, identity.id)
+        await released.run("follow", peer.keyring.id)
     await released.sync(street.host)
     await street.settle()
     await call(steward, "circles.invite", circle=street.circle, people=[identity.id])

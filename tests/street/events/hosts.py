@@ -18,7 +18,7 @@ def _able_to_move_out(street: Street) -> list[str]:
 
 
 def _able_to_take_words(street: Street) -> list[str]:
-    names = [each.name for each in street.hosted() if each.has_words or each.peer]
+    names = [person.name for person in street.hosted() if person.has_words or person.peer]
     return [name for name in names if not would_lose_touch(street, name)]
 
 

@@ -17,21 +17,21 @@ from lichen.node.runtime.service import Service
 def _can_be_admitted(street: Street, names: list[str]) -> list[str]:
     if not (street.host.service and street.steward.peer):
         return []
-    return [each for each in names if not excuses.is_cut_off(street.model, each)]
+    return [name for name in names if not excuses.is_cut_off(street.model, name)]
 
 
 def _keyless(street: Street) -> list[str]:
-    return _can_be_admitted(street, [each.name for each in street.keyless()])
+    return _can_be_admitted(street, [person.name for person in street.keyless()])
 
 
 def _with_keys(street: Street) -> list[str]:
-    names = without_office(street, (each.name for each in street.members()))
+    names = without_office(street, (person.name for person in street.members()))
     return _can_be_admitted(street, names)
 
 
 def _movers(street: Street) -> list[str]:
     names = without_office(street, present(street))
-    return _can_be_admitted(street, [each for each in names if not street.people[each].is_hosted])
+    return _can_be_admitted(street, [name for name in names if not street.people[name].is_hosted])
 
 
 @event(_keyless, 8, "host", "steward")
@@ -42,7 +42,10 @@ async def come_back(street: Street, name: str) -> None:
     new = await deeds.ask_by_poster(street, name, was_here="1")
     # The steward's computer may have lost an earlier replacement.
     listed = (await call(steward, "circles.get", circle=street.circle))["members"]
-    old = next((each for each in (person, *person.other_keys) if each.feed in listed), person)
+    old = next(
+        (key_holder for key_holder in (person, *person.other_keys) if key_holder.feed in listed),
+        person,
+    )
     await _replace(street, steward, old, new)
     await _go_on_as(street, steward, new)
 
@@ -103,8 +106,8 @@ async def _let_in(street: Street, new: Person, host: Service, steward: Service) 
     founder = street.model.of_kind("found")[0].actor
     for feed in (*street.people[founder].feeds, host.keyring.id, steward.keyring.id):
         await deeds.follow(new.peer, feed)
-    for each in (host, steward):
-        await deeds.follow(each, new.feed)
+    for peer in (host, steward):
+        await deeds.follow(peer, new.feed)
     await street.dial(new.computer, street.host)
     for wait_s in PATIENCE_S:  # the host may not have dialled the steward again yet
         await asyncio.sleep(wait_s)
@@ -118,8 +121,8 @@ async def _let_in(street: Street, new: Person, host: Service, steward: Service) 
 
 
 async def _replace(street: Street, steward: Service, old: Person, new: Person) -> None:
-    asked = {"circle": street.circle, "person": new.feed, "old": old.feed}
-    await call(steward, "circles.replace", anyway=True, **asked)
+    arguments = {"circle": street.circle, "person": new.feed, "old": old.feed}
+    await call(steward, "circles.replace", anyway=True, **arguments)
 
 
 async def _go_on_as(street: Street, steward: Service, new: Person) -> None:

@@ -16,35 +16,37 @@ from lichen.features.recovery import comeback
 from lichen.node.runtime.home import Home, make_private_directory, write_secret
 
 
-@event(owners(lambda each: each.service), 3)
+@event(owners(lambda computer: computer.service), 3)
 async def away(street: Street, name: str) -> None:
     await street.computers[name].stop()
 
 
-@event(owners(lambda each: not (each.service or each.is_dead)), 2)
+@event(owners(lambda computer: not (computer.service or computer.is_dead)), 2)
 async def back(street: Street, name: str) -> None:
     await street.computers[name].start()
 
 
-@event(owners(lambda each: each.service and each.disk and each.disk.is_plugged), 2)
+@event(owners(lambda computer: computer.service and computer.disk and computer.disk.is_plugged), 2)
 async def back_up(street: Street, name: str) -> None:
     await deeds.back_up(street, street.computers[name])
 
 
-@event(owners(lambda each: each.service and each.disk and each.disk.is_plugged), 2)
+@event(owners(lambda computer: computer.service and computer.disk and computer.disk.is_plugged), 2)
 async def unplug(street: Street, name: str) -> None:
     street.computers[name].disk.unplug()
 
 
-@event(owners(lambda each: each.service and each.disk and not each.disk.is_plugged), 2)
+@event(
+    owners(lambda computer: computer.service and computer.disk and not computer.disk.is_plugged), 2
+)
 async def plug(street: Street, name: str) -> None:
     street.computers[name].disk.plug()
     await asyncio.sleep(deeds.MINUTE_S)
 
 
-@event(owners(lambda each: each.disk and not each.is_dead))
+@event(owners(lambda computer: computer.disk and not computer.is_dead))
 async def dies(street: Street, name: str) -> None:
-    """Its disk drops out first, so that nothing is saved while the peer closes."""
+    """The computer dies. Its disk drops out first, so nothing is saved while the peer closes."""
     computer = street.computers[name]
     if computer.disk:
         computer.disk.unplug()
@@ -52,7 +54,7 @@ async def dies(street: Street, name: str) -> None:
     computer.is_dead = True
 
 
-@event(owners(lambda each: each.disk), 5)
+@event(owners(lambda computer: computer.disk), 5)
 async def restore(street: Street, name: str) -> None:
     """The computer dies, if it has not yet, and a new one gets its disk and its address."""
     old = street.computers[name]
@@ -68,7 +70,7 @@ async def restore(street: Street, name: str) -> None:
     await _replace(street, old, new)
 
 
-@event(owners(lambda each: not each.is_host), 2)
+@event(owners(lambda computer: not computer.is_host), 2)
 async def from_words(street: Street, name: str) -> None:
     """The computer dies with its disk, and its owner types their words on a new one."""
     old = street.computers[name]
@@ -78,27 +80,27 @@ async def from_words(street: Street, name: str) -> None:
     await _replace(street, old, new)
 
 
-@event(owners(lambda each: not each.is_host))
+@event(owners(lambda computer: not computer.is_host))
 async def from_words_dialled(street: Street, name: str) -> None:
     """The same at a new address, which one neighbour types: not the host, if there is another."""
     old = street.computers[name]
     await dies(street, name)
     new = new_computer(street, name, next(street.ports))
-    for each in new.to_dial[-1:]:
-        street.computers[each].to_dial.append(name)
-        new.dialled_by = street.computers[each]
+    for owner in new.to_dial[-1:]:
+        street.computers[owner].to_dial.append(name)
+        new.dialled_by = street.computers[owner]
     new.to_dial = []
     type_words(street.people[name], new.folder)
     await _replace(street, old, new)
 
 
-@event(owners(lambda each: not each.is_dead), 2)
+@event(owners(lambda computer: not computer.is_dead), 2)
 async def clock_ahead(street: Street, name: str) -> None:
     """A computer starts 31 days ahead, and people write. All share a clock, so it is alone."""
     computer = street.computers[name]
     running = street.running()
-    for each in running:
-        await each.stop()
+    for stopping in running:
+        await stopping.stop()
     street.set_clock_error(31 * DAY_S)
     await computer.start()
     await visit_all(street)
@@ -106,8 +108,8 @@ async def clock_ahead(street: Street, name: str) -> None:
     await asyncio.sleep(deeds.MINUTE_S)
     await computer.stop()
     street.set_clock_error(0)
-    for each in running:
-        await each.start()
+    for starting in running:
+        await starting.start()
 
 
 async def visit_all(street: Street) -> None:
@@ -123,8 +125,10 @@ async def let_days_pass(street: Street, days: float) -> None:
 
 def new_computer(street: Street, name: str, port: int) -> Computer:
     """Return a computer whose owner asks the host and one other member for their addresses."""
-    others = [each.name for each in street.members() if not each.is_hosted and each.name != name]
-    others.sort(key=lambda each: each != street.host_name)
+    others = [
+        member.name for member in street.members() if not member.is_hosted and member.name != name
+    ]
+    others.sort(key=lambda other: other != street.host_name)
     return Computer(name, street.folder / street.unique(name), port, to_dial=others[:2])
 
 
@@ -146,7 +150,9 @@ async def restore_folder(person: Person, backups: Path, folder: Path) -> None:
 
 
 async def _replace(street: Street, old: Computer, new: Computer) -> None:
-    await move_in(street, new, [each for each in street.people.values() if each.computer is old])
+    await move_in(
+        street, new, [person for person in street.people.values() if person.computer is old]
+    )
     if old.is_host:
         street.old_host = None if excuses.may_fork(street, old) else old
 
@@ -154,12 +160,12 @@ async def _replace(street: Street, old: Computer, new: Computer) -> None:
 async def move_in(street: Street, computer: Computer, people: list[Person]) -> None:
     """Start a new computer. Its people write as soon as they are allowed to."""
     street.computers[computer.owner] = computer
-    for each in people:
-        each.computer = computer
+    for person in people:
+        person.computer = computer
     await computer.start()
     await street.settle()
     excuses.forget_losses(street)
-    for each in people:
-        if each.peer is None and excuses.may_have_lost_key(each):
-            each.computer = None
+    for person in people:
+        if person.peer is None and excuses.may_have_lost_key(person):
+            person.computer = None
     await deeds.write_all(street, computer)

@@ -15,8 +15,8 @@ from lichen.node.runtime.service import Service
 def _pairs(street: Street) -> list[str]:
     model = street.model
     names = sorted(model.members() | model.former_members())
-    actors = [each for each in names if street.people[each].peer]
-    pairs = [(one, other) for one in actors for other in names if one != other]
+    actors = [name for name in names if street.people[name].peer]
+    pairs = [(actor, target) for actor in actors for target in names if actor != target]
     return [" ".join(pair) for pair in pairs if pair not in model.blocks()]
 
 
@@ -77,7 +77,7 @@ async def lend(street: Street, name: str, other: str) -> None:
     await call(borrower, AcceptOffer.METHOD, offer=offer["id"])
     await street.settle()
     news = await call(lender, ListActivity.METHOD)
-    if not any("asks to borrow" in each["detail"] for each in news["items"]):
+    if not any("asks to borrow" in entry["detail"] for entry in news["items"]):
         street.faults.append(f"7: {name} does not see that {other} asks to borrow")
 
 

@@ -34,11 +34,11 @@ def event(choices: Choices, weight: int = 1, *needs: str) -> Callable[[Action], 
 
 def present(street: Street) -> list[str]:
     """Return the members whose peers run."""
-    return [each.name for each in street.members() if each.peer]
+    return [member.name for member in street.members() if member.peer]
 
 
 def hosted(street: Street) -> list[str]:
-    return [each for each in present(street) if street.people[each].is_hosted]
+    return [name for name in present(street) if street.people[name].is_hosted]
 
 
 def without_office(street: Street, names: Iterable[str]) -> list[str]:
@@ -47,4 +47,4 @@ def without_office(street: Street, names: Iterable[str]) -> list[str]:
 
 
 def owners(is_so: Callable[[Computer], object]) -> Choices:
-    return lambda street: [name for name, each in street.computers.items() if is_so(each)]
+    return lambda street: [name for name, computer in street.computers.items() if is_so(computer)]

@@ -41,7 +41,7 @@ OBJECTS = (
     "CallError('text', 'name')",
     "StartError('text', 'name')",
 )
-FUNCTIONS = {each.__name__: each for each in (answer, ApiError, CallError, StartError)}
+FUNCTIONS = {function.__name__: function for function in (answer, ApiError, CallError, StartError)}
 FUNCTIONS["circle_of"] = circle_of
 calls: list[Any] = []
 
