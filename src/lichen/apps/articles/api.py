@@ -8,7 +8,15 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.sdk import Json, Published, Request, StreamRequest
 
 State = Literal["here", "asked", "unasked", "large", "unreadable", "deleted"]
-"""Whether the text can be shown, or why not."""
+"""Whether an article's text can be shown, or why not.
+
+- ``here``: the text is stored and readable.
+- ``asked``: it is missing, and was requested from peers.
+- ``unasked``: it is missing, and a page has not requested it, as its author is not replicated.
+- ``large``: it exceeds the size limit.
+- ``unreadable``: the message names no blob, or the blob is not text.
+- ``deleted``: the author has deleted the article.
+"""
 
 
 class Article(msgspec.Struct, frozen=True, rename="camel"):
@@ -17,13 +25,17 @@ class Article(msgspec.Struct, frozen=True, rename="camel"):
     id: MsgId
     author: FeedId
     timestamp: float
+    """The time that the author claims, but no later than its arrival; in milliseconds since 1970.
+    """
     title: str
     summary: str
     content_warning: str
     blob: BlobId | None
+    """The file with the Markdown text."""
     thumbnail: BlobId | None
     is_deleted: bool
     is_checked: bool
+    """This peer has verified its signature."""
 
 
 class ArticleText(msgspec.Struct, frozen=True):

@@ -1,4 +1,4 @@
-"""The definition of the articles app."""
+"""The articles app: what it declares to the peer. ``later`` imports a module on first use."""
 
 from lichen.apps.articles.content import TYPE, title_of
 from lichen.sdk import App, Kind, NavItem, later
@@ -10,14 +10,14 @@ APP = App(
     methods=later("lichen.apps.articles.service:METHODS"),
     pages=later("lichen.apps.articles.pages:PAGES"),
     watches=later("lichen.apps.articles.pages:WATCHES"),
-    places=(NavItem("/articles", N_("Articles"), "write", 92, within="/"),),
+    places=(NavItem("/articles", N_("Articles"), "write", rank=92, within="/"),),
     kinds=(
         Kind(
-            TYPE,
-            N_("Article"),
-            title_of,
-            "articles/kind.html",
-            later("lichen.apps.articles.pages:path_of"),
+            type=TYPE,
+            label=N_("Article"),
+            title=title_of,
+            template="articles/kind.html",
+            path=later("lichen.apps.articles.pages:path_of"),
             on_home=True,
         ),
     ),

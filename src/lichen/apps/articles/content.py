@@ -1,6 +1,8 @@
-"""``{type: "blog", title, summary, blog, thumbnail, mentions}``, as in Patchwork and Patchfox.
+"""The message of an article, in the format of Patchwork and Patchfox.
 
-``blog`` is a blob of Markdown. Contents are untrusted.
+It is ``{type: "blog", title, summary, blog, thumbnail, mentions}``. A message is too short for a
+long text, so ``blog`` is the id of a blob, a separate file, with the Markdown. Contents are
+untrusted: a member of the wrong type counts as absent.
 """
 
 from collections.abc import Mapping
@@ -19,17 +21,17 @@ TEXT_BYTES_MAX = 256_000
 
 
 def line_of(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return one of ``LINES``; empty if there is none."""
+    """Return the member ``name`` of ``LINES`` as one line, shortened to its limit; "" if absent."""
     value = content.get(name)
     return clean_line(value, LINES[name]) if isinstance(value, str) else ""
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the content warning if there is one, else the title."""
+    """Return the title to show in lists: the content warning if there is one, else the title."""
     return line_of(content, "contentWarning") or line_of(content, "title")
 
 
 def blob_of(content: Mapping[str, JsonValue], name: str) -> BlobId | None:
-    """Return the blob that a member links."""
+    """Return the blob that a member names, as an id or as ``{link}``; None if it names none."""
     link = link_of(content.get(name))
     return link if is_blob_id(link) else None

@@ -1,4 +1,8 @@
-"""Requests and results of the ``bookmarks.`` and ``tags.`` methods."""
+"""Requests and results of the ``bookmarks.`` and ``tags.`` methods.
+
+A bookmark is private: an encrypted message that only the owner can read. A tag is a public label,
+which anybody can add to a public message.
+"""
 
 from typing import Literal
 
@@ -15,7 +19,7 @@ REASONS = {
     "private": N_("An encrypted message."),
     "deleted": N_("Deleted by its author."),
 }
-"""The placeholder for a message without a title, by state."""
+"""What a list shows in place of an empty title, for each ``Line.state``."""
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -33,8 +37,10 @@ class Tag(msgspec.Struct, frozen=True, rename="camel"):
     """A tag, with the number of its uses in this list and whether the owner has used it."""
 
     id: MsgId
+    """The message that created it. Several tags can have the same name."""
     name: str
     count: int
+    """For the tags of a message, how many people added it. Otherwise, how often it is in use."""
     is_mine: bool
 
 

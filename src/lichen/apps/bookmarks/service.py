@@ -1,6 +1,11 @@
-"""The ``bookmarks.`` and ``tags.`` methods.
+"""Private bookmarks, and the ``bookmarks.`` and ``tags.`` methods. ``tags.py`` has the public tags.
 
-A bookmark is a private fact, named by the id of its message. Its value gives the order.
+A bookmark is a private *fact*: a value with a kind and a name, which the peer keeps in encrypted
+messages to the owner. Its name is the id of the bookmarked message, and its value is a number that
+is higher for a later bookmark. Setting the value None removes it. Other programs can write facts
+too, so names and values are checked when they are read.
+
+``folded`` waits until an index has the newest messages.
 """
 
 import asyncio
@@ -22,6 +27,7 @@ from lichen.sdk import (
 from lichen.words import N_
 
 KIND = "bookmark"
+"""The kind of the facts that are bookmarks."""
 
 
 def is_bookmarked(peer: Peer, key: MsgId) -> bool:
@@ -32,12 +38,12 @@ def is_bookmarked(peer: Peer, key: MsgId) -> bool:
 async def bookmarks_of(peer: Peer) -> list[MsgId]:
     """Return the bookmarked messages, the last added first."""
     await peer.private.folded(FactsView.name)
-    found = [
+    numbered = [
         (value if isinstance(value, int) else 0, key)
         for key, value in peer.private.facts.all(KIND).items()
         if is_msg_id(key)
     ]
-    return [key for _order, key in sorted(found, reverse=True)]
+    return [key for _order, key in sorted(numbered, reverse=True)]
 
 
 async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
@@ -46,13 +52,16 @@ async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
         await peer.private.folded(FactsView.name)
         if is_bookmarked(peer, key) == is_set:
             return False
-        # Bookmarks that were taken over from an earlier identity have the numbers of its feed.
-        orders = (each for each in peer.private.facts.all(KIND).values() if isinstance(each, int))
+        # The length of the own feed grows with each bookmark. But those that were taken over from
+        # an earlier identity have the numbers of its feed, which may be higher.
+        orders = (
+            number for number in peer.private.facts.all(KIND).values() if isinstance(number, int)
+        )
         order = max(peer.log.received(peer.id), *orders, 0) + 1
         return await peer.private.facts.set(KIND, key, order if is_set else None)
 
 
-async def _bookmark(peer: Peer, request: api.SetBookmark) -> api.BookmarkState:
+async def _set_bookmark(peer: Peer, request: api.SetBookmark) -> api.BookmarkState:
     key = check_message_id(request.id)
     is_set = not request.remove
     is_changed = await set_bookmark(peer, key, is_set=is_set)
@@ -65,7 +74,7 @@ async def _list_bookmarks(peer: Peer, _request: api.ListBookmarks) -> AsyncItera
         yield line
 
 
-async def _tag(peer: Peer, request: api.SetTag) -> Published:
+async def _set_tag(peer: Peer, request: api.SetTag) -> Published:
     stored = await tags.set_tag(
         peer, check_message_id(request.id), request.tag, is_set=not request.remove
     )
@@ -75,28 +84,32 @@ async def _tag(peer: Peer, request: api.SetTag) -> Published:
 async def _list_tags(peer: Peer, request: api.ListTags) -> AsyncIterator[api.Tag]:
     await peer.folded()
     if request.id is None:
-        found = await asyncio.to_thread(_known, peer)
+        listed = await asyncio.to_thread(_known_tags, peer)
     else:
-        found = await asyncio.to_thread(tags.tags_on, peer, check_message_id(request.id))
-    for each in found:
-        yield each
+        listed = await asyncio.to_thread(tags.tags_on, peer, check_message_id(request.id))
+    for tag in listed:
+        yield tag
 
 
 async def _list_tagged(peer: Peer, request: api.ListTagged) -> AsyncIterator[api.Line]:
     await peer.folded()
-    key = tags.find_tag(await asyncio.to_thread(_known, peer), request.tag)
-    if key is None:
+    tag_id = tags.find_tag(await asyncio.to_thread(_known_tags, peer), request.tag)
+    if tag_id is None:
         raise ApiError("not-found", N_("There is no tag {name}.", name=repr(request.tag)))
-    before: int | None = 0
+    before: int | None = 0  # the first page; None follows the last
     while before is not None:
-        lines, before = await asyncio.to_thread(tags.tagged_with, peer, key, before)
+        lines, before = await asyncio.to_thread(tags.tagged_with, peer, tag_id, before)
         for line in lines:
             yield line
 
 
-def _known(peer: Peer) -> list[api.Tag]:
-    own = {each.id: each for each in tags.own_tags(peer) if each.count}
-    return [*own.values(), *(each for each in tags.recent_tags(peer) if each.id not in own)]
+def _known_tags(peer: Peer) -> list[api.Tag]:
+    """Return the tags that the owner has in use, then those that others used recently.
+
+    A name that several tags share therefore finds the owner's.
+    """
+    own = {tag.id: tag for tag in tags.own_tags(peer) if tag.count}
+    return [*own.values(), *(tag for tag in tags.recent_tags(peer) if tag.id not in own)]
 
 
-METHODS = method_table(_bookmark, _list_bookmarks, _tag, _list_tags, _list_tagged)
+METHODS = method_table(_set_bookmark, _list_bookmarks, _set_tag, _list_tags, _list_tagged)

@@ -1,7 +1,8 @@
-"""The view of tags, in the message format of ssb-tags.
+"""The view of tags: a table that is built from their messages, for the queries in ``tags.py``.
 
-``{type: "tag", version: 1}`` creates a tag, and an ``about`` names it. ``{type: "tag", version: 1,
-root, message, tagged, branch}`` adds the tag ``root`` to a message or removes it, for its author.
+The format is that of ssb-tags, so Patchwork shares them. ``{type: "tag", version: 1}`` creates a
+tag, and an ``about`` names it; neither is stored here. A *use*, ``{type: "tag", version: 1, root,
+message, tagged, branch}``, adds the tag ``root`` to a message or removes it, for its author alone.
 """
 
 from collections.abc import Sequence
@@ -21,7 +22,12 @@ WHERE excluded.received_no > received_no
 
 
 class TagsView:
-    """Each author's latest use of a tag on a message. Receipt order follows feed order."""
+    """Each author's latest use of a tag on a message.
+
+    ``feed`` is an integer made from the author's id, which is smaller than the id. ``received_no``
+    is the position of the use in this peer's log. A feed's messages arrive in order, so the higher
+    number is the author's later use. A removal keeps its row, with ``is_tagged`` 0.
+    """
 
     name = "bookmarks_tags"
     title = N_("Tags")

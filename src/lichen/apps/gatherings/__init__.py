@@ -1,1 +1,1 @@
-"""Gatherings: public events with a time, a place and attendees."""
+"""Gatherings: events with a time, a place and attendees, in public or in a private circle."""

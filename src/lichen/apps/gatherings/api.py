@@ -1,4 +1,9 @@
-"""The requests and results of the ``gatherings.*`` methods."""
+"""The requests and results of the ``gatherings.*`` methods.
+
+A gathering is an event with a time, a place and attendees. Its *host* is its organiser, who
+announced it. Anybody who can read it may change it, and the latest change of each field counts.
+``queries.py`` builds the results, and ``service.py`` handles the requests.
+"""
 
 import msgspec
 
@@ -6,7 +11,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
 
 PAGE_MAX = 200
-"""The number of gatherings that one call lists."""
+"""The most gatherings that one call lists."""
 OPEN_END_MS = 3 * 3_600_000
 """How long a gathering without an end counts as running, so that latecomers still find it."""
 
@@ -23,27 +28,37 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
 
     id: MsgId
     host: FeedId
+    """The organiser, who announced it."""
     received_no: int
+    """The position of its first message in this peer's log, which orders the list ``newest``."""
     title: str
     location: str
     description: str
     start_ms: int | None
+    """Milliseconds since 1970; absent if it has no date yet."""
     end_ms: int | None
+    """Without an end, it counts as over three hours after its start."""
     zone: str
     """The zone as its author wrote it, which may be invalid."""
     image: str | None
     """The id of a blob, followed by its key if it is encrypted."""
     image_name: str
+    """What the picture shows."""
     attendee_count: int
+    """How many have answered that they attend, without those whom the owner hides."""
     is_attending: bool | None
     """The owner's answer, or None if there is none."""
     changed_ms: float
+    """When it was last changed, cancelled or restored."""
     editors: list[FeedId]
     """The people other than the host who wrote one of the current fields."""
     changed_in: MsgId
-    """The message of the latest change."""
+    """The message with the latest change of a field, which the next change names as its branch."""
     sources: dict[str, MsgId]
-    """The message that set each field."""
+    """The message that set each field.
+
+    Under ``cancelled``, the one that cancelled or restored it.
+    """
     group: str | None = None
     """The private group for which it is encrypted, if there is one."""
     circle: MsgId | None = None
@@ -54,17 +69,20 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     said_yes: list[FeedId] = []
     """Who said yes to its start in its host's poll, and has not answered the gathering itself."""
     has_said_yes: bool = False
-    """The owner is one of them. Lists, reminders and calendars treat that like attending."""
+    """The owner is in ``said_yes``. Lists, reminders and calendars treat that like attending."""
     cancelled: Cancellation | None = None
     """A cancelled gathering stays in the lists, but has no reminder."""
     recipients: list[FeedId] = []
     """Who can read it, if another program has encrypted it for some people instead of a group."""
     has_host_left: bool = False
-    """Its host has left its circle or a continuation, or was removed. A new key is no leave."""
+    """Its host has left or was removed from its circle, or from a circle that continues that one.
+
+    A host who only has a new key has not left.
+    """
 
     @property
     def readers(self) -> str:
-        """Return its group or its recipients, as ``Statement.readers``; empty if it is public."""
+        """Return its group's id, or its recipients with spaces between them; empty if public."""
         return self.group or " ".join(self.recipients)
 
     @property
@@ -78,11 +96,11 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
         return self.is_attending or self.has_said_yes
 
     def is_in_doubt(self, now_ms: float) -> bool:
-        """Return whether it is still announced, although its host has left its circle."""
+        """Return whether its host has left its circle, and it is neither cancelled nor over."""
         return self.has_host_left and not (self.cancelled or self.is_over(now_ms))
 
     def is_over(self, now_ms: float) -> bool:
-        """Return whether the gathering has ended."""
+        """Return whether the gathering has ended. One without a date never has."""
         return self.start_ms is not None and (self.end_ms or self.start_ms + OPEN_END_MS) <= now_ms
 
 
@@ -93,7 +111,7 @@ class GatheringWithAttendees(Gathering, frozen=True, kw_only=True):
     """The gathering without the changes of anybody but its host."""
     attendees: list[FeedId]
     old_identities: list[FeedId] = []
-    """Those of the people named here in whose place its circle has admitted another key."""
+    """The keys of host, editors and those going that its circle has replaced with a newer key."""
 
 
 class Published(msgspec.Struct, frozen=True):

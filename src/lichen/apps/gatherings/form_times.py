@@ -1,7 +1,12 @@
-"""The start and the end that are typed into the form, read like the dates of a poll.
+"""The start and the end that are typed into a gathering's form, read like the dates of a poll.
 
-Unless its calendar wrote them, the form shows how they were read before anything is signed. It then
-carries that reading, because "tomorrow" means another day after midnight.
+``pages.save`` passes the submitted form through ``read_times`` before it publishes. Free text such
+as "Saturday 10-12" can be misread, so the form comes back with a ``Question`` that shows the
+reading. The form then carries that reading in its field ``seen``, and is published only if a second
+reading agrees, because "tomorrow" means another day after midnight.
+
+Nothing is asked about exact times, as the form's calendar writes them, or when a program posts
+times that the API methods take.
 """
 
 import re
@@ -25,25 +30,38 @@ class Question(msgspec.Struct, frozen=True):
     """How a start and an end were read, for their writer to confirm."""
 
     when: str
+    """The start and the end, formatted for the writer."""
     notices: list[str]
+    """A sentence for each guess that the reading needed."""
     seen: str
-    """The form sends this back as the confirmation."""
+    """The reading in milliseconds, which the form sends back as the confirmation."""
 
 
 def read_times(
     form: Mapping[str, str], words: Words, now_ms: float
 ) -> tuple[dict[str, str], Question | None]:
-    """Return the details for start and end, and what must be confirmed first. Raises ApiError."""
+    """Return start and end as ``actions.py`` takes them, and a question or None.
+
+    With a question, the caller must show it and publish nothing. Raises ApiError if a time cannot
+    be read.
+    """
     typed = {name: clean_line(form.get(name, ""), LINE_CHARACTERS_MAX) for name in ("start", "end")}
     start = typed["start"]
     end = typed["end"]
-    if not start or all(map(_EXACT.fullmatch, filter(None, typed.values()))):
+    # An empty start is left to ``actions.py``, which knows whether one is needed.
+    if not start or all(_EXACT.fullmatch(text) for text in typed.values() if text):
+        # The form shows a space where its details have a "T". With the "T" restored, an untouched
+        # time has its old digest, and is not published again.
         return {name: _EXACT.sub(r"\1T\2", text) for name, text in typed.items()}, None
-    name = form.get("zone", "").strip()
-    zone = parse_zone(name) if name else local_zone(is_needed=True)
-    if "seen" not in form and _suits_method(start, end, zone):  # a program expects no question
+    zone_name = form.get("zone", "").strip()
+    zone = parse_zone(zone_name) if zone_name else local_zone(is_needed=True)
+    # The page's form always has ``seen``, if only an empty one. So this is a program, which
+    # expects no question.
+    if "seen" not in form and _suits_method(start, end, zone):
         return typed, None
-    start_ms, end_ms, notices = _read(start, end, zone, now_ms, order_in(words.locale))
+    start_ms, end_ms, notices = _read_free_text(
+        start, end, zone, now_ms=now_ms, order=order_in(words.locale)
+    )
     details = {
         "start": times.encode_exact(start_ms),
         "end": times.encode_exact(end_ms) if end_ms else "",
@@ -55,18 +73,22 @@ def read_times(
     return details, Question(times.format_span(words, start_ms, end_ms, zone.name), notices, seen)
 
 
-def _read(
-    start: str, end: str, zone: Zone, now_ms: float, order: Order
+def _read_free_text(
+    start: str, end: str, zone: Zone, *, now_ms: float, order: Order
 ) -> tuple[int, int | None, list[str]]:
-    """Return the start, the end and the notices. A day alone is the whole day."""
+    """Return the start, the end or None, and the notices. Raises ApiError.
+
+    ``start`` may include an end, and a day alone is the whole day. ``order`` says whether the
+    writer's region puts the day or the month first.
+    """
     span, notices = reader.read_date(lines.tidied(start), zone, now_ms, order)
     end_ms = span.end_ms
     if end and end_ms:
-        words = N_("“{text}” looks like a start and an end.", text=start)
-        raise ApiError("usage", words, N_("Leave the field for the end empty."))
+        message = N_("“{text}” looks like a start and an end.", text=start)
+        raise ApiError("usage", message, N_("Leave the field for the end empty."))
     if end:
-        end_ms, more = reader.read_end(lines.tidied(end), span.start_ms, zone, now_ms, order)
-        notices += more
+        end_ms, end_notices = reader.read_end(lines.tidied(end), span.start_ms, zone, now_ms, order)
+        notices += end_notices
     elif span.is_day:
         end_ms = spans.end_of_day(spans.moment_in(span.start_ms, zone).date(), zone)
     if end_ms is not None and end_ms <= span.start_ms:
@@ -75,7 +97,7 @@ def _read(
 
 
 def _suits_method(start: str, end: str, zone: Zone) -> bool:
-    """Return whether the methods take a start and an end."""
+    """Return whether the API methods can read a typed start and end as they are."""
     try:
         start_ms = times.parse_time(start, zone.name)
         if end:

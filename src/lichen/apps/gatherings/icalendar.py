@@ -1,4 +1,12 @@
-"""Gatherings as calendar files. One that the owner attends has an alarm at its reminder's time."""
+"""Gatherings as iCalendar text, for the owner's calendar app.
+
+A *file* has one gathering. A *feed* has a list of them, and a calendar subscribes to it. A
+gathering at which the owner is expected has an alarm at the time of its reminder.
+
+Anybody may change a gathering, and an event shows the latest changes. Its alarm goes by the
+*trusted* version instead, which has only the changes of the organiser and of people whom the owner
+knows, so that a stranger can neither set it off nor postpone it.
+"""
 
 from collections.abc import Sequence
 
@@ -15,7 +23,7 @@ from lichen.words.words import DAY_S
 PAST_MS_MAX = 30 * DAY_S * 1000
 """How long a gathering stays in a feed after its end. Calendars drop events that a feed omits."""
 EVENTS_MAX = 1000
-"""The number of gatherings in a feed, which keeps it to a few megabytes."""
+"""The most gatherings in a feed, which keeps it to a few megabytes."""
 
 
 def encode_file(peer: Peer, gathering: Gathering, words: Words) -> str:
@@ -26,22 +34,25 @@ def encode_file(peer: Peer, gathering: Gathering, words: Words) -> str:
 
 
 def encode_feed(peer: Peer, which: str, now_ms: float, words: Words, *, is_public: bool) -> str:
-    """Return a calendar of the list ``upcoming`` or ``attending``. Thread-safe."""
-    return _calendar(
-        peer,
-        list_gatherings(
-            peer, ListPage(which, now_ms - PAST_MS_MAX, EVENTS_MAX, is_public=is_public)
-        ),
-        words,
-        words.gettext("Gatherings"),
-    )
+    """Return a calendar of the list ``upcoming`` or ``attending``. Thread-safe.
+
+    With ``is_public``, private gatherings are left out.
+    """
+    # Listing as of an earlier time includes the gatherings that have ended since.
+    page = ListPage(which, now_ms - PAST_MS_MAX, EVENTS_MAX, is_public=is_public)
+    return _calendar(peer, list_gatherings(peer, page), words, words.gettext("Gatherings"))
 
 
 def _calendar(peer: Peer, gatherings: Sequence[Gathering], words: Words, name: str = "") -> str:
-    attended = [each.id for each in gatherings if each.is_attending or each.poll]
-    trusted = read_gatherings(peer, attended, is_trusted=True)
+    # Only these can have an alarm. A yes in a date poll holds for one start, so the owner may be
+    # expected at the trusted version even if a stranger has moved the gathering.
+    ids = [gathering.id for gathering in gatherings if gathering.is_attending or gathering.poll]
+    trusted = read_gatherings(peer, ids, is_trusted=True)
     lead_minutes = LEAD_MINUTES[lead_of(peer)]
-    events = (_event(each, trusted.get(each.id, each), lead_minutes, words) for each in gatherings)
+    events = (
+        _event(gathering, trusted.get(gathering.id, gathering), lead_minutes, words)
+        for gathering in gatherings
+    )
     return encode_calendar("Gatherings", events, name)
 
 
@@ -60,8 +71,9 @@ def _event(gathering: Gathering, trusted: Gathering, lead_minutes: int, words: W
         location=gathering.location,
         description=gathering.description,
         is_private=bool(gathering.readers),
-        is_busy=trusted.is_expected,
+        is_busy=trusted.is_expected,  # otherwise it leaves the time free, and has no alarm
         is_cancelled=gathering.cancelled is not None,
+        # If only a stranger has given it a date, it has no alarm.
         lead_minutes=0 if trusted.start_ms is None else lead_minutes,
         alarm_start_ms=trusted.start_ms,
     )

@@ -1,7 +1,17 @@
 """The pages of gatherings: lists, details, the form, reminders and calendars.
 
-The form carries a digest of each detail as it was displayed. Only the details that the user changed
-are published, so a form that was open for a long time does not undo other people's changes.
+A page function gets a ``Visit``, one request, and answers with a template and its data (``Shown``),
+a redirect (``Moved``) or a file (``Sent``). The data is also the page's JSON form, which scripts
+read, so its keys stay even if no template uses them. A *watch* is a query that an open page runs
+again, to learn that it should change. ``app.py`` also names some functions here as hooks, for Home
+and the pages of circles. Reading is left to ``queries.py``, and publishing to ``actions.py``.
+
+A gathering's *host* is its organiser, but anybody who can read it may change it. Its *trusted*
+version has only the changes of the host and of people whom the owner knows.
+
+The form carries a digest of each detail as it was displayed, in a field ``was-NAME``. Only the
+details that the user changed are published, so a form that was open for a long time does not undo
+other people's changes.
 """
 
 import asyncio
@@ -50,12 +60,13 @@ from lichen.words import Words
 
 PAGE_ROWS = 30
 CIRCLE_ROWS = 5
-"""The number of gatherings on the page of a circle."""
+"""The most gatherings on the page of a circle."""
 ATTENDEES_SHOWN_MAX = 200
 """The number of attendees shown with name and picture. The rest are only counted."""
 TIMES = frozenset({"start", "end", "zone"})
-"""Details that are only published together."""
+"""Details that are passed on together if one has changed, since times are read in their zone."""
 FEEDS = {"attending": "/gatherings/attending.ics", "upcoming": "/gatherings/all.ics"}
+"""The path of the calendar feed for each list. A calendar app subscribes to it."""
 _DOWNLOAD = {"content-disposition": "attachment", "cache-control": "no-store"}
 
 
@@ -65,97 +76,131 @@ async def gathering_at(visit: Visit) -> Gathering:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the page of a private gathering, for its first message or one about it."""
+    """Return the path of the private gathering that a decrypted message announces or is about.
+
+    Returns None for any other message, and for one that does not count because its readers are not
+    the gathering's.
+    """
     kind = opened.content.get("type")
     key = opened.content.get("about") if kind == "about" else opened.stored.key
     if not is_msg_id(key):
         return None
-    found = queries.read_gatherings(peer, [key]).get(key)
+    gathering = queries.read_gatherings(peer, [key]).get(key)
     readers = readers_of(opened.content, opened.stored.author, opened.group)
-    return path_of(key) if found and found.readers == readers else None
+    return path_of(key) if gathering and gathering.readers == readers else None
 
 
 async def show_list(visit: Visit) -> Answer:
-    """Show the reminders that are due, and a page of a list."""
+    """Show the reminders that are due, and a page of the list ``?list``.
+
+    ``?after`` is the last gathering of the previous page, and ``?circle`` limits the list.
+    """
     peer = visit.peer
     query = visit.query
     now_ms = visit.now * 1000
     which = query["list"] if query.get("list") in queries.LISTS else "upcoming"
     await queries.folded(peer)
-    after = (
-        await queries.open_gathering(peer, message_in(query["after"])) if "after" in query else None
+    after = None
+    if "after" in query:
+        after = await queries.open_gathering(peer, message_in(query["after"]))
+    circle = None
+    if "circle" in query:
+        circle = await peer.circles.find(message_in(query["circle"]) or "")
+    # One more than is shown tells whether another page follows.
+    page = queries.ListPage(
+        which, now_ms, limit=PAGE_ROWS + 1, after=after, circle=circle.id if circle else None
     )
-    circle = (
-        await peer.circles.find(message_in(query["circle"]) or "") if "circle" in query else None
-    )
-    page = queries.ListPage(which, now_ms, PAGE_ROWS + 1, after, circle.id if circle else None)
-    found = await asyncio.to_thread(queries.list_gatherings, peer, page)
+    gatherings = await asyncio.to_thread(queries.list_gatherings, peer, page)
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
     data = {
         "which": which,
-        "circle": _named(circle),
+        "circle": _id_and_name(circle),
         "is_member": circle is not None and actions.is_member(peer, circle),
-        "gatherings": found[:PAGE_ROWS],
-        "has_more": len(found) > PAGE_ROWS,
+        "gatherings": gatherings[:PAGE_ROWS],
+        "has_more": len(gatherings) > PAGE_ROWS,
         "due": due,
         "due_spans": await asyncio.to_thread(_spans, visit.words, due),
-        "spans": await asyncio.to_thread(_spans, visit.words, [*due, *found]),
-        "faces": await peer.faces((each.host for each in found), circle=circle),
+        "spans": await asyncio.to_thread(_spans, visit.words, [*due, *gatherings]),
+        "faces": await peer.faces((gathering.host for gathering in gatherings), circle=circle),
     }
-    hosts = await private_faces(peer, {each.id: each.host for each in found if each.readers})
-    return Shown("gatherings/all.html", data, template_only={"private_faces": hosts})
+    # The host of a private gathering is shown with the name and picture that its circle knows.
+    private_hosts = {gathering.id: gathering.host for gathering in gatherings if gathering.readers}
+    host_faces = await private_faces(peer, private_hosts)
+    return Shown("gatherings/all.html", data, template_only={"private_faces": host_faces})
 
 
 async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
-    """Return the next gathering of a circle, after the cancelled ones before it."""
-    found = await _upcoming(visit, circle, CIRCLE_ROWS)
-    return [_agenda_item(visit, each) for each in found[: _count_on_agenda(found)]]
+    """Return the next gathering of a circle, after the cancelled ones before it.
+
+    Home and the circle's page begin with this agenda.
+    """
+    upcoming = await _upcoming(visit, circle, CIRCLE_ROWS)
+    return [_agenda_item(visit, gathering) for gathering in upcoming[: _count_on_agenda(upcoming)]]
 
 
 async def organised(visit: Visit, circle: Circle) -> list[AgendaItem]:
-    """Return the coming gatherings that the owner hosts in a circle, with any of their keys."""
-    found = await _upcoming(visit, circle, PAGE_MAX)
+    """Return the coming gatherings that the owner hosts in a circle, with any of their keys.
+
+    The owner is reminded of them before moving away from the circle.
+    """
+    upcoming = await _upcoming(visit, circle, PAGE_MAX)
     community = await asyncio.to_thread(visit.peer.circles.community, circle)
     own_keys = {visit.peer.id, *community.own_earlier}
-    own = (each for each in found if each.host in own_keys and not each.cancelled)
-    return [_agenda_item(visit, each) for each in own]
+    hosted = (
+        gathering
+        for gathering in upcoming
+        if gathering.host in own_keys and not gathering.cancelled
+    )
+    return [_agenda_item(visit, gathering) for gathering in hosted]
 
 
-def _count_on_agenda(found: list[Gathering]) -> int:
-    return next((count for count, each in enumerate(found, 1) if not each.cancelled), len(found))
+def _count_on_agenda(upcoming: list[Gathering]) -> int:
+    """Return how many gatherings the agenda takes: up to the first that is not cancelled."""
+    for count, gathering in enumerate(upcoming, 1):
+        if not gathering.cancelled:
+            return count
+    return len(upcoming)
 
 
-def _agenda_item(visit: Visit, one: Gathering) -> AgendaItem:
-    card = Card(one)
+def _agenda_item(visit: Visit, gathering: Gathering) -> AgendaItem:
+    card = Card(gathering)
     return AgendaItem(
         title=card.title(visit.words),
         when=card.details(visit.words, visit.now),
-        start_ms=one.start_ms or 0,
-        path=path_of(one.id),
-        icon="close" if one.cancelled else "calendar",
-        note=visit.words.gettext("Attending") if one.is_attending else "",
-        day=None if one.cancelled else card.day,
+        start_ms=gathering.start_ms or 0,
+        path=path_of(gathering.id),
+        icon="close" if gathering.cancelled else "calendar",
+        note=visit.words.gettext("Attending") if gathering.is_attending else "",
+        day=None if gathering.cancelled else card.day,
         line=card.beside_day(visit.words, visit.now),
     )
 
 
 async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Show the gatherings of a circle that follow the one on its agenda."""
-    found = await _upcoming(visit, circle, CIRCLE_ROWS) if circle else []
-    if not found:
+    """Return the section of a circle's page with the gatherings that follow those on its agenda.
+
+    Returns None if none is coming, and for the list of circles, for which ``circle`` is None.
+    """
+    upcoming = await _upcoming(visit, circle, CIRCLE_ROWS) if circle else []
+    if not upcoming:
         return None
     data = {
-        "gatherings": found,
-        "version": digest_of(found),
-        "later": [_agenda_item(visit, each) for each in found[_count_on_agenda(found) :]],
-        "spans": await asyncio.to_thread(_spans, visit.words, found),
-        "faces": await visit.peer.faces(each.host for each in found),
+        "gatherings": upcoming,
+        "version": digest_of(upcoming),
+        "later": [
+            _agenda_item(visit, gathering) for gathering in upcoming[_count_on_agenda(upcoming) :]
+        ],
+        "spans": await asyncio.to_thread(_spans, visit.words, upcoming),
+        "faces": await visit.peer.faces(gathering.host for gathering in upcoming),
     }
     return Shown("gatherings/circle.html", data)
 
 
 async def _upcoming(visit: Visit, circle: Circle, limit: int) -> list[Gathering]:
-    """Return trusted versions, so that no stranger puts words at the top of Home."""
+    """Return the trusted versions of a circle's coming gatherings.
+
+    They appear at the top of Home, where no stranger's edit should put any text.
+    """
     await queries.folded(visit.peer)
     page = queries.ListPage("upcoming", visit.now * 1000, limit, circle=circle.id, is_trusted=True)
     return await asyncio.to_thread(queries.list_gatherings, visit.peer, page)
@@ -166,50 +211,70 @@ async def show_one(visit: Visit) -> Answer:
     peer = visit.peer
     words = visit.words
     now_ms = visit.now * 1000
-    one = await gathering_at(visit)
-    attendees = (await asyncio.to_thread(queries.attendees_of, peer, one))[:ATTENDEES_SHOWN_MAX]
-    said_yes = one.said_yes[:ATTENDEES_SHOWN_MAX]
-    due = [e for e in await asyncio.to_thread(reminders.due, peer, now_ms) if e.id == one.id]
-    strangers = set(one.editors) - peer.known()
-    sources = peer.log.with_keys({*one.sources.values()})
-    authors = {name: sources[key].author for name, key in one.sources.items() if key in sources}
+    gathering = await gathering_at(visit)
+    all_attendees = await asyncio.to_thread(queries.attendees_of, peer, gathering)
+    attendees = all_attendees[:ATTENDEES_SHOWN_MAX]
+    said_yes = gathering.said_yes[:ATTENDEES_SHOWN_MAX]
+    all_due = await asyncio.to_thread(reminders.due, peer, now_ms)
+    due = [reminder for reminder in all_due if reminder.id == gathering.id]
+
+    strangers = set(gathering.editors) - peer.known()
+    messages = peer.log.with_keys({*gathering.sources.values()})
+    authors = {
+        field: messages[key].author for field, key in gathering.sources.items() if key in messages
+    }
+    # In a circle, even a blocked member's changes count. Their picture and description are folded
+    # away until a tap. Files that they or strangers have added are not fetched.
     blocks = network_of(peer, peer.id).blocks
-    folded = {name for name, author in authors.items() if author in blocks}
-    doubted = folded | {name for name, author in authors.items() if author in strangers}
-    network = await asyncio.to_thread(network_in, peer, one.circle)
-    cause = queries.cause_of(network, one)
-    named = cause.named if cause else ()
-    named = (*named, one.cancelled.by) if one.cancelled else named
-    circle = await asyncio.to_thread(peer.circles.get, one.circle) if one.circle else None
-    hosts = await asyncio.to_thread(queries.host_version, peer, one)
-    group = await asyncio.to_thread(peer.groups.get, one.group) if one.group else None
+    fields_by_blocked = {field for field, author in authors.items() if author in blocks}
+    fields_by_strangers = {field for field, author in authors.items() if author in strangers}
+    untrusted_fields = fields_by_blocked | fields_by_strangers
+
+    network = await asyncio.to_thread(network_in, peer, gathering.circle)
+    cause = queries.cause_of(network, gathering)  # why lists hide it
+    named_in_notices = cause.named if cause else ()
+    if gathering.cancelled:
+        named_in_notices = (*named_in_notices, gathering.cancelled.by)
+    circle_id = gathering.circle
+    circle = await asyncio.to_thread(peer.circles.get, circle_id) if circle_id else None
+    by_host = await asyncio.to_thread(queries.host_version, peer, gathering)
+    group = await asyncio.to_thread(peer.groups.get, gathering.group) if gathering.group else None
+    local_span = times.format_span(words, gathering.start_ms, gathering.end_ms, times.local_zone())
     data = {
-        "gathering": one,
-        "spans": await asyncio.to_thread(_spans, words, [one]),
-        "local_span": times.format_span(words, one.start_ms, one.end_ms, times.local_zone()),
-        "hosts": hosts,
-        "hosts_span": times.format_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
-        "picture": _picture(visit, one, may_fetch="image" not in doubted),
+        "gathering": gathering,
+        "spans": await asyncio.to_thread(_spans, words, [gathering]),
+        "local_span": local_span,
+        # The page warns if time or place differ from those that the host gave.
+        "hosts": by_host,
+        "hosts_span": times.format_span(words, by_host.start_ms, by_host.end_ms, by_host.zone),
+        "picture": _picture_markdown(visit, gathering, may_fetch="image" not in untrusted_fields),
         "attendees": attendees,
         "said_yes": said_yes,
-        "poll": await asyncio.to_thread(_poll_link, peer, one),
+        "poll": await asyncio.to_thread(_poll_link, peer, gathering),
         "is_due": bool(due),
         "due": due,
         "due_spans": await asyncio.to_thread(_spans, words, due),
-        "fetches_no_files": "description" in doubted,
-        "is_blocked": one.host in network.blocks,
-        "folded": folded,
+        "fetches_no_files": "description" in untrusted_fields,
+        "is_blocked": gathering.host in network.blocks,  # the page then shows only a notice
+        "folded": fields_by_blocked,
         "group_root": group.root if group else None,
-        "discussion": _discussion_path(peer, one, group.root if group else None),
+        "discussion": _discussion_path(peer, gathering, group.root if group else None),
         "has_left": group is not None and group.is_left,
-        "may_cancel": await asyncio.to_thread(queries.may_cancel, peer, one),
+        "may_cancel": await asyncio.to_thread(queries.may_cancel, peer, gathering),
         "cause": cause,
-        "version": digest_of([one]),
+        "version": digest_of([gathering]),  # the page is renewed when ``watch_one`` gives another
         "faces": await peer.faces(
-            [one.host, *one.editors, *attendees, *said_yes, *one.recipients, *named],
+            [
+                gathering.host,
+                *gathering.editors,
+                *attendees,
+                *said_yes,
+                *gathering.recipients,
+                *named_in_notices,
+            ],
             unpictured=strangers,
             circle=circle,
-            is_private=True if one.readers else None,
+            is_private=True if gathering.readers else None,
         ),
     }
     return Shown("gatherings/one.html", data)
@@ -217,88 +282,106 @@ async def show_one(visit: Visit) -> Answer:
 
 async def watch_one(visit: Visit) -> JsonValue:
     """Return the version of the gathering in the query parameter ``of``."""
-    return {"version": digest_of(await _requested(visit))}
+    return {"version": digest_of(await _watched_gatherings(visit))}
 
 
 async def watch_lines(visit: Visit) -> JsonValue:
-    """Return title, time and place of the gatherings in ``of``, for their cards on other pages."""
+    """Return the two lines of each gathering in ``of``, for its card on another page.
+
+    The keys are those of ``live.js``: ``text`` is the first line, ``title`` the second, and
+    ``mayChange`` keeps the card subscribed to this watch.
+    """
     return {
         segment_of(card.gathering.id): {
             "text": card.title(visit.words),
             "title": card.details(visit.words, visit.now),
             "mayChange": True,
         }
-        for card in map(Card, await _requested(visit))
+        for card in map(Card, await _watched_gatherings(visit))
     }
 
 
-async def _requested(visit: Visit) -> list[Gathering]:
-    keys = set(filter(None, map(message_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+async def _watched_gatherings(visit: Visit) -> list[Gathering]:
+    """Return the gatherings that the query parameter ``of`` lists, with commas between them."""
+    segments = visit.query.get("of", "").split(",")[:PAGE_ROWS]
+    keys = set(filter(None, map(message_in, segments)))
     return list((await asyncio.to_thread(queries.read_gatherings, visit.peer, keys)).values())
 
 
-def _discussion_path(peer: Peer, one: Gathering, group_root: MsgId | None) -> str:
-    """Return the thread of a gathering, or the conversation of its recipients."""
-    if one.recipients:
-        others = [each for each in one.recipients if each != peer.id] or [peer.id]
+def _discussion_path(peer: Peer, gathering: Gathering, group_root: MsgId | None) -> str:
+    """Return the path of a gathering's thread, or of the conversation of its recipients."""
+    if gathering.recipients:
+        others = [feed for feed in gathering.recipients if feed != peer.id] or [peer.id]
         return f"/private/{'.'.join(map(segment_of, others))}"
-    thread = f"/thread/{segment_of(one.id)}"
+    thread = f"/thread/{segment_of(gathering.id)}"
     return f"/groups/{segment_of(group_root)}{thread}" if group_root else thread
 
 
-def _picture(visit: Visit, one: Gathering, *, may_fetch: bool) -> str:
-    """Return the picture as Markdown, or "" if showing it would fetch a stranger's blob."""
-    if (blob := blob_in(one.image)) is None:
+def _picture_markdown(visit: Visit, gathering: Gathering, *, may_fetch: bool) -> str:
+    """Return the picture as Markdown; "" if there is none, or it may not be fetched.
+
+    Showing a missing picture requests it from peers. That needs ``may_fetch``, and that this peer
+    replicates the feed of whoever set it.
+    """
+    if (blob := blob_in(gathering.image)) is None:
         return ""
     peer = visit.peer
-    source = visit.peer.log.get(one.sources["image"])
-    if peer.blobs.size(blob) is None and not (
-        may_fetch and source and peer.replicates(source.author)
-    ):
+    source = peer.log.get(gathering.sources["image"])
+    is_missing = peer.blobs.size(blob) is None
+    if is_missing and not (may_fetch and source and peer.replicates(source.author)):
         return ""
-    label = label_of(one.image_name or visit.words.gettext("Picture"), LINE_CHARACTERS_MAX)
-    return f"![{label}]({one.image})"
+    label = label_of(gathering.image_name or visit.words.gettext("Picture"), LINE_CHARACTERS_MAX)
+    return f"![{label}]({gathering.image})"
 
 
-def _poll_link(peer: Peer, one: Gathering) -> dict[str, str] | None:
-    poll = polls.find_poll(peer, one.poll) if one.poll else None
-    if poll is None or poll.asker in network_in(peer, one.circle).hidden:
+def _poll_link(peer: Peer, gathering: Gathering) -> dict[str, str] | None:
+    """Return the link to a gathering's date poll; None if it has none, or the asker is hidden."""
+    poll = polls.find_poll(peer, gathering.poll) if gathering.poll else None
+    if poll is None or poll.asker in network_in(peer, gathering.circle).hidden:
         return None
     return {"path": poll.path, "title": poll.title}
 
 
 def _spans(words: Words, gatherings: Iterable[Gathering]) -> dict[MsgId, str]:
+    """Return the formatted start and end of each gathering, by id."""
     return {
-        each.id: times.format_span(words, each.start_ms, each.end_ms, each.zone)
-        for each in gatherings
+        gathering.id: times.format_span(words, gathering.start_ms, gathering.end_ms, gathering.zone)
+        for gathering in gatherings
     }
 
 
-def _named(circle: Circle | None) -> dict[str, str] | None:
+def _id_and_name(circle: Circle | None) -> dict[str, str] | None:
     return {"id": circle.id, "name": circle.name} if circle else None
 
 
 async def show_form(visit: Visit) -> Answer:
     """Show the form, empty or with the details of a gathering."""
+    # With the setting "Public network" off, a new gathering should be in a private circle.
     if "gathering" not in visit.path and not visit.has_public_network:
         return await compose(visit)
     old = await gathering_at(visit) if "gathering" in visit.path else None
     typed = await asyncio.to_thread(actions.details_of, old)
-    was = {name: digest_of(text) for name, text in typed.items()}
-    return _form(old, actions.Origin(), typed, was)
+    digests = {name: digest_of(text) for name, text in typed.items()}
+    return _show_filled_form(old, actions.Origin(), typed, digests)
 
 
 async def compose(visit: Visit) -> Answer:
-    """Show the form for a new gathering, with the details that another page sends."""
+    """Show the form for a new gathering, with the details that another page sends.
+
+    Circles and date polls lead here. Their ids come in a posted form, which may also have a title,
+    a start and a zone, or else in the query.
+    """
     ids = visit.form or {name: message_in(text) or text for name, text in visit.query.items()}
     origin = await actions.find_origin(visit.peer, ids.get("circle"), ids.get("poll"))
+    # With the setting "Public network" off, the gathering goes to the owner's private circle, and
+    # the page asks if there are several. Without any, it is public.
     if not (origin.circle or origin.poll or visit.has_public_network):
         await visit.peer.circles.folded()
         circles = [home for home in await asyncio.to_thread(visit.peer.circles.homes) if home.group]
         if len(circles) > 1:
-            return Shown("gatherings/where.html", {"circles": [*map(_named, circles)]})
+            return Shown("gatherings/where.html", {"circles": [*map(_id_and_name, circles)]})
         origin = actions.Origin(circles[0] if circles else None)
-    # Back cannot return to a posted page.
+    # Back cannot return to a posted page. So a request that ids alone can express is redirected.
     if visit.form and origin.poll:
         return Moved(f"{COMPOSER.path}?poll={segment_of(origin.poll.id)}")
     if {*visit.form} == {"circle"} and origin.circle:
@@ -308,17 +391,17 @@ async def compose(visit: Visit) -> Answer:
         typed[name] = clean_line(visit.form.get(name, ""), LINE_CHARACTERS_MAX) or typed[name]
     if origin.poll is not None:
         typed |= actions.details_of_poll(origin.poll)
-    return _form(None, origin, typed, {})
+    return _show_filled_form(None, origin, typed, {})
 
 
 async def save(visit: Visit) -> Answer:
-    """Publish the form. On an error, show it again with the user's input."""
+    """Publish the form. Show it again with the user's input on an error, or to confirm times."""
     peer = visit.peer
     form = visit.form
     old = await gathering_at(visit) if "gathering" in visit.path else None
     origin = await actions.find_origin(peer, form.get("circle"), form.get("poll"))
     typed = {name: form.get(name, "") for name in actions.DETAILS}
-    was = {name: form.get(f"was-{name}", "") for name in actions.DETAILS}
+    digests = {name: form.get(f"was-{name}", "") for name in actions.DETAILS}
     if form.get("no-image"):
         typed["image"] = ""
     try:
@@ -326,18 +409,20 @@ async def save(visit: Visit) -> Answer:
             is_private = _is_private(old or origin)
             typed["image"] = await actions.add_picture(peer, upload, is_private=is_private)
         now_ms = visit.now * 1000
-        read, question = await asyncio.to_thread(form_times.read_times, form, visit.words, now_ms)
+        parsed_times, question = await asyncio.to_thread(
+            form_times.read_times, form, visit.words, now_ms
+        )
         if question:
-            return _form(old, origin, typed, was, question)
-        details = typed | read
+            return _show_filled_form(old, origin, typed, digests, obstacle=question)
+        details = typed | parsed_times
         if old is None:
             published = await actions.create(peer, details, origin)
         else:
-            changed = {name for name, text in details.items() if digest_of(text) != was[name]}
+            changed = {name for name, text in details.items() if digest_of(text) != digests[name]}
             names = changed | TIMES if changed & TIMES else changed
             published = await actions.change(peer, old.id, {name: details[name] for name in names})
     except ApiError as error:
-        return _form(old, origin, typed, was, error)
+        return _show_filled_form(old, origin, typed, digests, obstacle=error)
     # The form's token tells static/drafts.js which draft was published.
     return Moved(f"{path_of(published.id)}?saved={quote(form.get('once', ''), errors='replace')}")
 
@@ -353,14 +438,20 @@ async def attend(visit: Visit) -> Answer:
 
 async def show_cancel(visit: Visit, error: ApiError | None) -> Answer:
     """Ask why a gathering is cancelled."""
-    one = await gathering_at(visit)
-    if not await asyncio.to_thread(queries.may_cancel, visit.peer, one):
+    gathering = await gathering_at(visit)
+    if not await asyncio.to_thread(queries.may_cancel, visit.peer, gathering):
         raise ApiError("refused", actions.MAY_NOT_CANCEL)
-    if one.cancelled:
+    if gathering.cancelled:
+        # There is nothing left to ask. An error then comes from the undoing, whose button is on the
+        # gathering's own page.
         if error:
             raise error
-        return Moved(path_of(one.id))
-    data = {"gathering": one, "item": _agenda_item(visit, one), "line_max": LINE_CHARACTERS_MAX}
+        return Moved(path_of(gathering.id))
+    data = {
+        "gathering": gathering,
+        "item": _agenda_item(visit, gathering),
+        "line_max": LINE_CHARACTERS_MAX,
+    }
     return shown_form(visit, "gatherings/cancel.html", data, error)
 
 
@@ -371,25 +462,31 @@ async def cancel(visit: Visit) -> Answer:
     return Moved(path_of((await actions.cancel(visit.peer, request)).id))
 
 
-def _is_private(place: Gathering | actions.Origin) -> bool:
-    return bool(place.readers if isinstance(place, Gathering) else place.group)
+def _is_private(subject: Gathering | actions.Origin) -> bool:
+    return bool(subject.readers if isinstance(subject, Gathering) else subject.group)
 
 
-def _form(
+def _show_filled_form(
     old: Gathering | None,
     origin: actions.Origin,
     typed: actions.Details,
-    was: Mapping[str, str],
+    digests: Mapping[str, str],
+    *,
     obstacle: ApiError | form_times.Question | None = None,
 ) -> Answer:
+    """Return the form with the texts ``typed``. ``old`` is None for a new gathering.
+
+    ``digests`` are those of the details as they were first shown. ``obstacle`` is why a submitted
+    form was not published: an error, or a reading of its times that must be confirmed.
+    """
     error = obstacle if isinstance(obstacle, ApiError) else None
     data = {
         "gathering": old,
-        "circle": _named(origin.circle),
+        "circle": _id_and_name(origin.circle),
         "poll": origin.poll.id if origin.poll else None,
         "is_private": _is_private(old or origin),
         "typed": typed,
-        "was": was,
+        "was": digests,
         "zones": zone_names(),
         "line_max": LINE_CHARACTERS_MAX,
         "fault": error,
@@ -418,6 +515,7 @@ async def save_settings(visit: Visit) -> Answer:
 async def dismiss(visit: Visit) -> Answer:
     """Dismiss the reminder of a gathering."""
     gathering = await gathering_at(visit)
+    # A dismissal is stored with the start, and reminders go by the start of the trusted version.
     read = partial(queries.read_gatherings, visit.peer, [gathering.id], is_trusted=True)
     reminders.dismiss(visit.peer, (await asyncio.to_thread(read)).values())
     return Moved(path_of(gathering.id) if visit.form.get("back") == "one" else "/gatherings")
@@ -429,7 +527,11 @@ async def watch_due(visit: Visit) -> JsonValue:
 
 
 async def send_feed(which: str, visit: Visit) -> Answer:
-    """Send a list as a calendar. Private gatherings need a session; a token gets none."""
+    """Send the list ``which`` as a calendar feed.
+
+    A calendar app has no session, and shows the ``token`` in the feed's address instead. It gets
+    only public gatherings.
+    """
     peer = visit.peer
     now_ms = visit.now * 1000
     is_public = "token" in visit.query
@@ -446,6 +548,8 @@ async def send_file(visit: Visit) -> Answer:
     return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
 
 
+# ``everyday`` opens routes to paired devices, such as a phone. With ``needs_circles``, a progress
+# bar replaces the page while circles are being indexed and the public network is off.
 PAGES: tuple[Page, ...] = everyday(
     Page("/gatherings", show_list, needs_circles="without public network"),
     Page("/gatherings/new", show_form),
@@ -464,6 +568,7 @@ PAGES: tuple[Page, ...] = everyday(
     Page("/gatherings/{gathering}/gathering.ics", send_file),
 )
 PRIVATE_PAGES: tuple[str, ...] = tuple(page.path for page in PAGES)
+"""The pages that browsers must not cache: all, since a gathering may be private."""
 WATCHES: tuple[Watch, ...] = everyday(
     Watch("gatherings.due", watch_due, ignores_chat=True),
     Watch("gatherings.one", watch_one),

@@ -1,4 +1,9 @@
-"""The date polls of which gatherings are made. Another app provides them with ``App.date_poll``."""
+"""The date polls from which gatherings are made.
+
+In a *date poll*, people say which of several dates suit them, and one date is then chosen. Polls
+belong to another app, and apps do not import each other. So this module asks each app that has the
+hook ``App.date_poll``, and passes it that app's own ``Peer``.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -11,15 +16,16 @@ from lichen.words import N_
 
 async def folded(peer: Peer) -> None:
     """Wait briefly until the polls reflect the newest messages."""
-    for app, its_peer in peer.apps():
+    for app, app_peer in peer.apps():
         if app.date_poll is not None:
-            await its_peer.folded(*(view.name for view in app.views))
+            await app_peer.folded(*(view.name for view in app.views))
+            # Raised for a caller who may not read private messages. Public polls still count then.
             with suppress(ApiError):
-                await its_peer.private.folded(*(view.name for view in app.private_views))
+                await app_peer.private.folded(*(view.name for view in app.private_views))
 
 
 def version(peer: Peer) -> list[int]:
-    """Return numbers that change when a poll may have changed."""
+    """Return numbers that change when a poll may have changed, for the cache in ``news.py``."""
     apps = [app for app, _peer in peer.apps() if app.date_poll is not None]
     public = [peer.views.changes(view.name) for app in apps for view in app.views]
     private = [peer.private.views.changes(view.name) for app in apps for view in app.private_views]
@@ -28,8 +34,8 @@ def version(peer: Peer) -> list[int]:
 
 def find_poll(peer: Peer, key: MsgId) -> DatePoll | None:
     """Return the date poll with an id, or None. Thread-safe."""
-    for app, its_peer in peer.apps():
-        if app.date_poll is not None and (poll := app.date_poll(its_peer, key)):
+    for app, app_peer in peer.apps():
+        if app.date_poll is not None and (poll := app.date_poll(app_peer, key)):
             return poll
     return None
 
@@ -41,6 +47,8 @@ async def decided_poll(peer: Peer, key: str) -> DatePoll:
     poll = await asyncio.to_thread(find_poll, peer, check_message_id(key))
     if poll is None or poll.chosen is None:
         raise ApiError("not-found", N_("This is not a question with a chosen date."))
+    # A gathering takes the readers of its poll. Those of a private conversation are people, and
+    # Lichen creates a gathering only for everybody or for a group.
     if poll.readers and not group_of_readers(poll.readers):
         raise ApiError(
             "refused",

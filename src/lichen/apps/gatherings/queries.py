@@ -1,13 +1,21 @@
 """Queries for gatherings as the owner sees them. Synchronous functions are thread-safe.
 
-Anybody may change a gathering, and the latest change of each field wins, as in Patchwork. People
-whom the owner hides are not counted as attendees, and can change only their own gatherings, which
-are not listed. Changes by blocked people are ignored. Reminders use the *trusted* version of a
-gathering, which has only the changes of its host and of known people. In a circle, no fellow member
-is hidden or blocked in this sense (``fellows.py``).
+The view (``view.py``) has each author's latest value of each field. This module chooses among them
+and builds a ``Gathering``, for the pages, methods, reminders and news. Its *host* is its organiser.
+Its *readers* are empty if it is public, and otherwise name a private group or some people.
 
-If the asker of a date poll hosts its gathering, those who said yes to its start are expected until
-they answer the gathering. They are not attendees, since they have signed nothing about it.
+Anybody may change a gathering, and the latest change of each field wins, as in Patchwork. People
+whom the owner *hides*, by a mute or a block, are not counted as attendees. They can change only
+their own gatherings, and blocked people not even those. The *trusted* version of a gathering has
+only the changes of its host and of people whom the owner knows; reminders use it. In a circle, no
+fellow member is hidden or blocked in this sense (``fellows.py``).
+
+If the asker of a date poll hosts its gathering, those who said yes to its start are *expected*
+until they answer the gathering. They are not attendees, since they have signed nothing about it.
+
+A *community* is a circle together with the circles that continue it. It knows who has left, and
+which keys were *replaced* by a member's new one. Whoever is *removed for good* is shut out of a
+private circle's group.
 
 Private gatherings are left out where private.db cannot be read: for a public token, in a locked
 data folder, and during a rebuild.
@@ -55,7 +63,7 @@ LISTS = ("upcoming", "attending", "past", "newest")
 CHUNK_ROWS = 40
 """Gatherings read per query: a page, plus some that may be filtered out."""
 
-_HOSTS = """
+_HEADS = """
 SELECT key, host, received_no,
     (SELECT count(*) FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
         AND is_attending = 1 AND author NOT IN (SELECT value FROM json_each(:hidden))),
@@ -65,6 +73,7 @@ SELECT key, host, received_no,
     EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = g.key AND field = 'cancelled')
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
+"""The rows for ``_Head``."""
 # With max(), SQLite takes the other columns from the row that has the maximum.
 _FIELDS = """
 SELECT key, field, max(said_ms), author, message, text, epoch_ms, link
@@ -75,7 +84,8 @@ WHERE key IN (SELECT value FROM json_each(:keys)) AND field NOT IN ('cancelled',
     AND (:known IS NULL OR author IN (SELECT value FROM json_each(:known)) OR author = host)
 GROUP BY key, field
 """
-_OF_HOST = """
+"""The latest value that counts for each field. ``:known`` is NULL except for trusted versions."""
+_FIELDS_OF_HOST = """
 SELECT field, said_ms, author, message, text, epoch_ms, link FROM gatherings_fields
 WHERE key = ? AND readers = ? AND author = ? AND field NOT IN ('cancelled', 'restored')
 """
@@ -83,6 +93,7 @@ _STEPS = """
 SELECT field, said_ms, author, sequence, message, text, link FROM gatherings_fields
 WHERE key = ? AND readers = ? AND field IN ('cancelled', 'restored')
 """
+"""The rows for ``cancelling.Step``: the messages that cancel a gathering, or undo that."""
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ? AND is_attending"
 _ANSWERED = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ?"
 _NEWSWORTHY = """
@@ -92,7 +103,10 @@ AND (poll IS NOT NULL OR g.readers != ''
     OR circle IN (SELECT value FROM json_each(?))
     OR key IN (SELECT key FROM gatherings_answers WHERE author = ? AND is_attending = 1))
 """
-# These three return every author's start time, including those that were overridden.
+# The next four yield the candidates for a list, after the sort key ``:place`` and the id ``:key``.
+# The first three return every author's start, also overridden ones, which ``_list_from`` drops.
+# ``epoch_ms > :recent`` finds a start or an end by which a gathering may not be over yet.
+# For SQLite's planner, ``+`` rules out the column's index, and CROSS JOIN fixes the tables' order.
 _UPCOMING = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTime'
     AND key IN (SELECT key FROM gatherings_fields CROSS JOIN gatherings USING (key)
@@ -108,6 +122,10 @@ SELECT DISTINCT epoch_ms, key FROM gatherings_fields a WHERE field = 'startDateT
     AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = a.key AND +f.epoch_ms > :recent)
     AND (+epoch_ms, key) > (:place, :key)
 ORDER BY +epoch_ms, key
+"""
+"""Includes all gatherings of polls and circles, where the owner may be expected without an answer.
+
+That is through a yes in the poll, or through the answer of an earlier key.
 """
 _PAST = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields CROSS JOIN gatherings USING (key)
@@ -129,7 +147,9 @@ class ListPage(msgspec.Struct, frozen=True):
     now_ms: float
     limit: int
     after: Gathering | None = None
+    """The last gathering of the previous page; None for the first page."""
     circle: MsgId | None = None
+    """Only the gatherings of this circle's community; None for all gatherings."""
     is_public: bool = False
     """Leave out the private gatherings."""
     is_trusted: bool = False
@@ -137,6 +157,8 @@ class ListPage(msgspec.Struct, frozen=True):
 
 
 class _Field(msgspec.Struct, frozen=True, array_like=True):
+    """The value of one field with its source, as a row of SQL. See ``content.Value``."""
+
     changed_ms: float
     author: FeedId
     message: MsgId
@@ -146,19 +168,24 @@ class _Field(msgspec.Struct, frozen=True, array_like=True):
 
 
 class _Head(msgspec.Struct, frozen=True, array_like=True):
+    """A gathering's first message with its counts, as a row of ``_HEADS``."""
+
     key: MsgId
     host: FeedId
     received_no: int
     attendee_count: int
     answer: int | None
+    """The owner's answer: 1 for yes, 0 for no, and None for none."""
     readers: str
     circle: MsgId | None
+    """The circle that the message claims. ``_circle_of`` checks it."""
     poll: MsgId | None
     has_steps: int = 0
+    """1 if somebody has tried to cancel it. Otherwise no cancellations need to be read."""
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the views have caught up with the log."""
+    """Wait briefly until gatherings, circles and polls are indexed up to the newest message."""
     await peer.folded(PUBLIC_VIEW.name)
     await peer.circles.folded()
     await polls.folded(peer)
@@ -167,132 +194,163 @@ async def folded(peer: Peer) -> None:
 
 
 async def open_gathering(peer: Peer, key: object) -> Gathering:
-    """Return the gathering with an id. Raises ApiError."""
+    """Wait for the index, and return the gathering with the id ``key``. Raises ApiError."""
     await folded(peer)
-    found = await asyncio.to_thread(read_gatherings, peer, [key] if is_msg_id(key) else [])
-    if not found:
+    gatherings = await asyncio.to_thread(read_gatherings, peer, [key] if is_msg_id(key) else [])
+    if not gatherings:
         stored = peer.log.get(key) if is_msg_id(key) else None
+        # If the message is encrypted, the cause may be that private.db cannot be read. Waiting
+        # for it raises an error that says so, which helps more than "not found".
         if stored is not None and isinstance(decode_row(stored).content, str):
-            await peer.private.folded(PRIVATE_VIEW.name)  # raises if it cannot be read
+            await peer.private.folded(PRIVATE_VIEW.name)
         raise ApiError(
             "not-found",
             N_("There is no such gathering here."),
             N_("It appears when the messages of its organiser have arrived and are indexed."),
         )
-    return found.popitem()[1]
+    return gatherings.popitem()[1]
 
 
 def read_gatherings(
     peer: Peer, keys: Collection[MsgId], *, is_trusted: bool = False
 ) -> dict[MsgId, Gathering]:
     """Return the gatherings with these ids, or their trusted versions. Other ids are skipped."""
-    return {each.id: each for each in _in_both(peer, partial(_read, peer, keys, is_trusted))}
+    read = partial(_read, peer, keys, is_trusted=is_trusted)
+    return {gathering.id: gathering for gathering in _read_public_and_private(peer, read)}
 
 
-def host_version(peer: Peer, one: Gathering) -> Gathering:
-    """Return a gathering with only its host's changes applied."""
-    rows = _read_about(peer, one, _OF_HOST, one.host)
-    counts = (one.attendee_count, one.is_attending)
-    head = _Head(one.id, one.host, one.received_no, *counts, one.readers, one.circle, one.poll)
-    hosts = _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
-    hosts = replace(hosts, cancelled=one.cancelled, has_host_left=one.has_host_left)
-    return _with_poll(peer, hosts, polls.find_poll(peer, one.poll) if one.poll else None)
+def host_version(peer: Peer, gathering: Gathering) -> Gathering:
+    """Return a gathering with only its host's changes, to show where others have moved it."""
+    rows = _read_about(peer, gathering, _FIELDS_OF_HOST, gathering.host)
+    head = _Head(
+        key=gathering.id,
+        host=gathering.host,
+        received_no=gathering.received_no,
+        attendee_count=gathering.attendee_count,
+        answer=gathering.is_attending,
+        readers=gathering.readers,
+        circle=gathering.circle,
+        poll=gathering.poll,
+    )
+    fields = {str(name): msgspec.convert(row, _Field) for name, *row in rows}
+    version = _assemble(peer, head, fields)
+    version = replace(version, cancelled=gathering.cancelled, has_host_left=gathering.has_host_left)
+    poll = polls.find_poll(peer, gathering.poll) if gathering.poll else None
+    return _with_poll(peer, version, poll)
 
 
 def newsworthy(peer: Peer, now_ms: float) -> list[Gathering]:
-    """Return the trusted version of each upcoming gathering that may concern the owner."""
+    """Return the trusted version of each upcoming gathering that may concern the owner.
+
+    These are the private ones, those of polls and of the owner's circles, and those that the owner
+    attends. Some may be over; ``news.py`` narrows them down.
+    """
     communities = map(peer.circles.community, peer.circles.current())
     circle_ids = {circle_id for community in communities for circle_id in community.ids}
     bindings = now_ms - OPEN_END_MS, as_list(circle_ids), peer.id
 
     def read(views: Views) -> list[Gathering]:
         keys = [MsgId(str(key)) for (key,) in views.read(_NEWSWORTHY, bindings)]
-        return _read(peer, keys, True, views) if keys else []
+        return _read(peer, keys, views, is_trusted=True) if keys else []
 
-    return _in_both(peer, read)
+    return _read_public_and_private(peer, read)
 
 
-def may_cancel(peer: Peer, one: Gathering) -> bool:
+def may_cancel(peer: Peer, gathering: Gathering) -> bool:
     """Return whether the owner can cancel a gathering, or undo that."""
-    circle = peer.circles.get(one.circle) if one.circle else None
-    return cancelling.may_cancel(peer, one.host, circle, peer.id)
+    circle = peer.circles.get(gathering.circle) if gathering.circle else None
+    return cancelling.may_cancel(peer, gathering.host, circle, peer.id)
 
 
 def is_cancelled(peer: Peer, key: MsgId) -> bool:
     """Return whether an id is that of a cancelled gathering."""
-    return any(each.cancelled for each in read_gatherings(peer, [key]).values())
+    return any(gathering.cancelled for gathering in read_gatherings(peer, [key]).values())
 
 
-def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
-    """Return the attendees: the owner first, then the people whom the owner follows."""
-    return _attendees(peer, one, _not_attending(peer, one, community_of(peer, one.circle)))
+def attendees_of(peer: Peer, gathering: Gathering) -> list[FeedId]:
+    """Return the attendees: the owner first, then those whom the owner follows, then the rest."""
+    return _attendees(
+        peer, gathering, _ignored_keys(peer, gathering, community_of(peer, gathering.circle))
+    )
 
 
 def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
     """Return a page of a list. Only ``newest`` includes gatherings without a date."""
-    found: list[Gathering] = []
+    gatherings: list[Gathering] = []
     community = community_of(peer, page.circle)
-    for circle in community.ids if community else [page.circle]:
-        read = partial(_list, peer, replace(page, circle=circle))
-        found += read(peer.views) if page.is_public else _in_both(peer, read)
+    # A gathering names the circle in which it was announced, and stays listed in a continuation.
+    circle_ids = community.ids if community else [page.circle]
+    for circle_id in circle_ids:
+        read = partial(_list_from, peer, replace(page, circle=circle_id))
+        gatherings += read(peer.views) if page.is_public else _read_public_and_private(peer, read)
     is_reversed = page.which in {"past", "newest"}
-    found.sort(key=lambda each: (_sort_key(each, page.which), each.id), reverse=is_reversed)
-    return found[: page.limit]
+    gatherings.sort(
+        key=lambda gathering: (_sort_key(gathering, page.which), gathering.id), reverse=is_reversed
+    )
+    return gatherings[: page.limit]
 
 
-def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
-    """Return why a gathering is not listed. ``network`` comes from ``network_in``.
+def cause_of(network: SocialNetwork, gathering: Gathering) -> Cause | None:
+    """Return why a gathering is left out of lists, or None. ``network`` is from ``network_in``.
 
-    Only a block hides one that belongs to a circle of the host, or that the owner attends.
+    A mute of its host or of a word in it hides a gathering. But only a block hides one that belongs
+    to a circle, or at which the owner is expected.
     """
-    if (one.is_expected or one.circle) and one.host not in network.blocks:
+    if (gathering.is_expected or gathering.circle) and gathering.host not in network.blocks:
         return None
-    return network.cause_of(one.host, {"title": one.title, "text": one.description})
+    return network.cause_of(
+        gathering.host, {"title": gathering.title, "text": gathering.description}
+    )
 
 
-def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
+def _removed_before_start(peer: Peer, gathering: Gathering) -> set[FeedId]:
     """Return who was removed for good from the group of a gathering before it starts."""
-    key = peer.groups.keys.status(one.group).circle if one.group else None
-    circle = peer.circles.get(key) if key else None
+    circle_id = peer.groups.keys.status(gathering.group).circle if gathering.group else None
+    circle = peer.circles.get(circle_id) if circle_id else None
     if circle is None or not circle.removals.excluded:
         return set()
-    start_ms = one.start_ms or sys.maxsize
-    earlier = (each for each in circle.minutes if each.statement.claimed_ms < start_ms)
-    removed = {feed for each in earlier for feed in excluded_by(each)}
+    # Somebody who was removed only after the start may have attended, and stays listed.
+    start_ms = gathering.start_ms or sys.maxsize
+    earlier_entries = (entry for entry in circle.minutes if entry.statement.claimed_ms < start_ms)
+    removed = {feed for entry in earlier_entries for feed in excluded_by(entry)}
     return removed & circle.removals.excluded
 
 
-def _not_attending(peer: Peer, one: Gathering, community: Community | None) -> set[FeedId]:
-    """Return whose answers are not shown.
+def _ignored_keys(peer: Peer, gathering: Gathering, community: Community | None) -> set[FeedId]:
+    """Return the keys whose answers are not shown.
 
     These are people who were removed for good, and so cannot decline, and the replaced keys of
     those who have answered with their newest key.
     """
     replaced = community.replaced if community else {}
-    answered = {feed for (feed,) in _read_about(peer, one, _ANSWERED)} if replaced else set()
-    return _removed_before(peer, one) | {old for old, new in replaced.items() if new in answered}
+    answered = {feed for (feed,) in _read_about(peer, gathering, _ANSWERED)} if replaced else set()
+    return _removed_before_start(peer, gathering) | {
+        old for old, new in replaced.items() if new in answered
+    }
 
 
-def _attendees(peer: Peer, one: Gathering, left_out: Collection[FeedId]) -> list[FeedId]:
-    network = network_in(peer, one.circle)
-    feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
-    shown = (feed for feed in feeds if feed not in network.hidden and feed not in left_out)
-    return sorted(shown, key=network.steps)
+def _attendees(peer: Peer, gathering: Gathering, left_out: Collection[FeedId]) -> list[FeedId]:
+    network = network_in(peer, gathering.circle)
+    feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, gathering, _ATTENDEES))
+    attendees = (feed for feed in feeds if feed not in network.hidden and feed not in left_out)
+    return sorted(attendees, key=network.steps)
 
 
-def _with_members(peer: Peer, one: Gathering, community: Community | None) -> Gathering:
+def _with_one_answer_each(
+    peer: Peer, gathering: Gathering, community: Community | None
+) -> Gathering:
     """Return a gathering with one answer for each person, whichever of their keys has given it."""
-    left_out = _not_attending(peer, one, community)
-    own_earlier = community.own_earlier if community else frozenset()
+    left_out = _ignored_keys(peer, gathering, community)
+    own_earlier = community.own_earlier if community else frozenset()  # the owner's former keys
     if not (left_out or own_earlier):
-        return one
-    attendees = _attendees(peer, one, left_out)
+        return gathering
+    attendees = _attendees(peer, gathering, left_out)
     if peer.id in left_out:
-        one = replace(one, is_attending=None, has_said_yes=False)
-    elif one.is_attending is None and own_earlier.intersection(attendees):
-        one = replace(one, is_attending=True)
-    said_yes = [feed for feed in one.said_yes if feed not in left_out]
-    return replace(one, attendee_count=len(attendees), said_yes=said_yes)
+        gathering = replace(gathering, is_attending=None, has_said_yes=False)
+    elif gathering.is_attending is None and own_earlier.intersection(attendees):
+        gathering = replace(gathering, is_attending=True)
+    said_yes = [feed for feed in gathering.said_yes if feed not in left_out]
+    return replace(gathering, attendee_count=len(attendees), said_yes=said_yes)
 
 
 def _has_left(host: FeedId, communities: Iterable[Community]) -> bool:
@@ -305,36 +363,46 @@ def community_of(peer: Peer, circle_id: MsgId | None) -> Community | None:
     return peer.circles.community(circle) if circle else None
 
 
-def _in_both(peer: Peer, read: Callable[[Views], list[Gathering]]) -> list[Gathering]:
-    found = read(peer.views)
+def _read_public_and_private(
+    peer: Peer, read: Callable[[Views], list[Gathering]]
+) -> list[Gathering]:
+    """Return what ``read`` finds in the public views and, if they can be read, the private ones."""
+    gatherings = read(peer.views)
     with suppress(ApiError, StoreError):
-        found += read(peer.private.views)
-    return found
+        gatherings += read(peer.private.views)
+    return gatherings
 
 
-def _read(peer: Peer, keys: Collection[MsgId], is_trusted: bool, views: Views) -> list[Gathering]:
+def _read(
+    peer: Peer, keys: Collection[MsgId], views: Views, *, is_trusted: bool
+) -> list[Gathering]:
+    """Return the gatherings with these ids from one database, public or private."""
     network = network_of(peer, peer.id)
     if not network.hidden:
-        return _read_with(peer, network, keys, is_trusted, views)
-    by_circle: dict[MsgId | None, list[MsgId]] = {}
+        return _read_with_network(peer, network, keys, views, is_trusted=is_trusted)
+    # Who is hidden differs from circle to circle, so each circle's gatherings are read apart.
+    keys_by_circle: dict[MsgId | None, list[MsgId]] = {}
     for head in _heads(network, keys, views):
         circle = _circle_of(peer, head)
-        by_circle.setdefault(circle.id if circle else None, []).append(head.key)
+        keys_by_circle.setdefault(circle.id if circle else None, []).append(head.key)
     return [
-        each
-        for key, its in by_circle.items()
-        for each in _read_with(peer, network_in(peer, key), its, is_trusted, views)
+        gathering
+        for circle_id, circle_keys in keys_by_circle.items()
+        for gathering in _read_with_network(
+            peer, network_in(peer, circle_id), circle_keys, views, is_trusted=is_trusted
+        )
     ]
 
 
 def _heads(network: SocialNetwork, keys: Collection[MsgId], views: Views) -> list[_Head]:
     bindings = {"keys": as_list(keys), "own": network.viewer, "hidden": network.hidden_listed}
-    return msgspec.convert(views.read(_HOSTS, bindings), list[_Head])
+    return msgspec.convert(views.read(_HEADS, bindings), list[_Head])
 
 
-def _read_with(
-    peer: Peer, network: SocialNetwork, keys: Collection[MsgId], is_trusted: bool, views: Views
+def _read_with_network(
+    peer: Peer, network: SocialNetwork, keys: Collection[MsgId], views: Views, *, is_trusted: bool
 ) -> list[Gathering]:
+    """Return the gatherings with these ids, where ``network`` says who is hidden or blocked."""
     bindings = {
         "keys": as_list(keys),
         "known": as_list(known_in(peer, network)) if is_trusted else None,
@@ -345,16 +413,18 @@ def _read_with(
     fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
     for key, name, *row in views.read(_FIELDS, bindings):
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
-    named = {head.poll for head in heads}
-    found = {key: polls.find_poll(peer, key) if key else None for key in named}
-    whole = [
-        _with_poll(peer, _assemble(peer, head, fields[head.key]), found[head.poll])
-        for head in heads
-    ]
+    poll_ids = {head.poll for head in heads}
+    polls_by_id = {key: polls.find_poll(peer, key) if key else None for key in poll_ids}
     by_circle: dict[MsgId | None, list[Gathering]] = {}
-    for one in whole:
-        by_circle.setdefault(one.circle, []).append(one)
-    return [one for key, its in by_circle.items() for one in _in_community(peer, key, its)]
+    for head in heads:
+        gathering = _assemble(peer, head, fields[head.key])
+        gathering = _with_poll(peer, gathering, polls_by_id[head.poll])
+        by_circle.setdefault(gathering.circle, []).append(gathering)
+    return [
+        gathering
+        for circle_id, gatherings in by_circle.items()
+        for gathering in _in_community(peer, circle_id, gatherings)
+    ]
 
 
 def _in_community(
@@ -362,53 +432,73 @@ def _in_community(
 ) -> Iterator[Gathering]:
     """Yield the gatherings of one circle, or of none, with what became of hosts and attendees."""
     community = community_of(peer, circle_id)
-    # A member's continuation in the same group lists these gatherings too.
-    listing = [community, followed_community(peer, community.latest)] if community else []
-    for one in gatherings:
-        has_host_left = _has_left(one.host, listing)
-        yield _with_members(peer, replace(one, has_host_left=has_host_left), community)
+    # An ordinary member may have continued the circle in the same group. If the owner has joined
+    # that continuation, it lists these gatherings too, so leaving it counts as well.
+    communities = [community, followed_community(peer, community.latest)] if community else []
+    for gathering in gatherings:
+        has_host_left = _has_left(gathering.host, communities)
+        yield _with_one_answer_each(
+            peer, replace(gathering, has_host_left=has_host_left), community
+        )
 
 
-def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
-    """Return a gathering with the poll that it names, if they belong together."""
-    if poll is None or (poll.readers, poll.circle) != (one.readers, one.circle):
-        return one
-    if poll.asker != one.host or one.start_ms is None:
-        return replace(one, poll=poll.id)
-    network = network_in(peer, one.circle)
-    answered = {feed for (feed,) in _read_about(peer, one, _ANSWERED)}
-    waiting = (feed for feed in poll.yes_at(one.start_ms) if feed not in answered)
+def _with_poll(peer: Peer, gathering: Gathering, poll: DatePoll | None) -> Gathering:
+    """Return a gathering with its date poll and those who said yes there, if the two match.
+
+    A gathering can name any poll. It counts only with the same readers and circle.
+    """
+    if poll is None or (poll.readers, poll.circle) != (gathering.readers, gathering.circle):
+        return gathering
+    # A yes was given to the asker. Nobody else can claim those people for a gathering.
+    if poll.asker != gathering.host or gathering.start_ms is None:
+        return replace(gathering, poll=poll.id)
+    network = network_in(peer, gathering.circle)
+    answered = {feed for (feed,) in _read_about(peer, gathering, _ANSWERED)}
+    waiting = (feed for feed in poll.yes_at(gathering.start_ms) if feed not in answered)
     said_yes = sorted((feed for feed in waiting if feed not in network.hidden), key=network.steps)
-    return replace(one, poll=poll.id, said_yes=said_yes, has_said_yes=peer.id in said_yes)
+    return replace(gathering, poll=poll.id, said_yes=said_yes, has_said_yes=peer.id in said_yes)
 
 
-def _read_about(peer: Peer, one: Gathering, sql: str, *more: str) -> list[tuple[SqlValue, ...]]:
-    views = peer.private.views if one.readers else peer.views
-    return views.read(sql, (one.id, one.readers, *more))
+def _read_about(
+    peer: Peer, gathering: Gathering, sql: str, *more_bindings: str
+) -> list[tuple[SqlValue, ...]]:
+    """Run a query about one gathering.
+
+    It binds the id, the readers, and then the further values.
+    """
+    views = peer.private.views if gathering.readers else peer.views
+    return views.read(sql, (gathering.id, gathering.readers, *more_bindings))
 
 
-def _list(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
+def _list_from(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
     """Return enough public gatherings, or enough private ones, to fill a page."""
     network_for = cache(partial(network_in, peer))
     candidates = _candidates(peer, page, views)
     listed: list[Gathering] = []
-    known: dict[MsgId, Gathering] = {}
+    by_id: dict[MsgId, Gathering] = {}
     while len(listed) < page.limit and (chunk := list(islice(candidates, CHUNK_ROWS))):
-        unknown = {key for _, key in chunk if key not in known}
-        known |= {each.id: each for each in _read(peer, unknown, page.is_trusted, views)}
-        for place, key in chunk:
-            each = known.get(key)
-            if each is None or _sort_key(each, page.which) != place:
+        new_ids = {key for _, key in chunk if key not in by_id}
+        for new in _read(peer, new_ids, views, is_trusted=page.is_trusted):
+            by_id[new.id] = new
+        for sort_key, key in chunk:
+            gathering = by_id.get(key)
+            # A gathering is a candidate once for each start that somebody gave it. Only the start
+            # that counts lists it, so it appears once, and in order.
+            if gathering is None or _sort_key(gathering, page.which) != sort_key:
                 continue
-            if _belongs(each, page) and not cause_of(network_for(each.circle), each):
-                listed.append(each)
+            if not _belongs_in_list(gathering, page):
+                continue
+            if not cause_of(network_for(gathering.circle), gathering):
+                listed.append(gathering)
     return listed
 
 
-def _belongs(one: Gathering, page: ListPage) -> bool:
-    if page.circle not in (None, one.circle) or (page.which == "attending" and not one.is_expected):
+def _belongs_in_list(gathering: Gathering, page: ListPage) -> bool:
+    if page.circle not in (None, gathering.circle):
         return False
-    return page.which == "newest" or one.is_over(page.now_ms) == (page.which == "past")
+    if page.which == "attending" and not gathering.is_expected:
+        return False
+    return page.which == "newest" or gathering.is_over(page.now_ms) == (page.which == "past")
 
 
 def _sort_key(gathering: Gathering, which: str) -> int:
@@ -417,26 +507,32 @@ def _sort_key(gathering: Gathering, which: str) -> int:
 
 def _candidates(peer: Peer, page: ListPage, views: Views) -> Iterator[tuple[int, MsgId]]:
     """Yield the sort key and id of each candidate for a list, in order."""
-    sql, first = {
+    sql, first_sort_key = {
         "upcoming": (_UPCOMING, 0),
         "attending": (_ATTENDING, 0),
         "past": (_PAST, int(page.now_ms)),
         "newest": (_NEWEST, sys.maxsize),
     }[page.which]
-    place, key = (_sort_key(page.after, page.which), page.after.id) if page.after else (first, "")
+    sort_key, key = (
+        (_sort_key(page.after, page.which), page.after.id) if page.after else (first_sort_key, "")
+    )
     bindings: dict[str, SqlValue] = {"own": peer.id, "circle": page.circle, "limit": CHUNK_ROWS}
     bindings["recent"] = page.now_ms - OPEN_END_MS
     while True:
-        found = views.read(sql, {**bindings, "place": place, "key": key})
-        rows = msgspec.convert(found, list[tuple[int, MsgId]])
+        raw_rows = views.read(sql, {**bindings, "place": sort_key, "key": key})
+        rows = msgspec.convert(raw_rows, list[tuple[int, MsgId]])
         yield from rows
         if len(rows) < CHUNK_ROWS:
             return
-        place, key = rows[-1]
+        sort_key, key = rows[-1]
 
 
 def _circle_of(peer: Peer, head: _Head) -> Circle | None:
-    """Return the circle that a gathering names, if it belongs there."""
+    """Return the circle that a gathering names, or None if it does not belong there.
+
+    Anybody can name any circle. It counts if it has the same readers, and its minutes list the host
+    as a member now or earlier.
+    """
     circle = peer.circles.get(head.circle) if head.circle else None
     if circle is None or circle.readers != head.readers:
         return None
@@ -445,14 +541,16 @@ def _circle_of(peer: Peer, head: _Head) -> Circle | None:
 
 
 def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
+    """Return the gathering that a head and the values chosen for its fields make."""
     circle = _circle_of(peer, head)
     unset = _Field(0.0, head.host, head.key)
     start, end, image = (fields.get(name, unset) for name in (START, END, "image"))
     latest = max(fields.values(), key=lambda field: field.changed_ms, default=unset)
     # Patchwork has no end time, so a later change of the start invalidates the end.
-    has_end = end.changed_ms >= start.changed_ms and 0 < (start.epoch_ms or 0) < (end.epoch_ms or 0)
+    is_end_current = end.changed_ms >= start.changed_ms
+    has_end = is_end_current and 0 < (start.epoch_ms or 0) < (end.epoch_ms or 0)
     group = group_of_readers(head.readers)
-    one = Gathering(
+    gathering = Gathering(
         id=head.key,
         host=head.host,
         received_no=head.received_no,
@@ -475,19 +573,19 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
         circle=circle.id if circle else None,
         circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
     )
-    return _with_last_step(peer, one, circle) if head.has_steps else one
+    return _with_last_step(peer, gathering, circle) if head.has_steps else gathering
 
 
-def _with_last_step(peer: Peer, one: Gathering, circle: Circle | None) -> Gathering:
+def _with_last_step(peer: Peer, gathering: Gathering, circle: Circle | None) -> Gathering:
     """Apply the message that has cancelled a gathering or undone that, if one counts."""
-    steps = msgspec.convert(_read_about(peer, one, _STEPS), list[cancelling.Step])
-    step = cancelling.last_step(cancelling.valid_steps(peer, one.host, circle, steps))
+    steps = msgspec.convert(_read_about(peer, gathering, _STEPS), list[cancelling.Step])
+    step = cancelling.last_step(cancelling.valid_steps(peer, gathering.host, circle, steps))
     if step is None:
-        return one
+        return gathering
     return replace(
-        one,
+        gathering,
         cancelled=Cancellation(step.author, step.reason) if step.field == CANCELLED else None,
-        # Calendars tell versions apart by the second.
-        changed_ms=max(one.changed_ms, step.said_ms) + 1000,
-        sources={**one.sources, CANCELLED: step.message},
+        # Calendars tell versions apart by the second, and must see this one as newer.
+        changed_ms=max(gathering.changed_ms, step.said_ms) + 1000,
+        sources={**gathering.sources, CANCELLED: step.message},
     )

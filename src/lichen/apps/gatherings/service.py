@@ -1,4 +1,9 @@
-"""The ``gatherings.*`` methods of the local API. ``api.py`` documents them."""
+"""The ``gatherings.*`` methods of the local API, which the commands and scripts call.
+
+``api.py`` documents them. ``method_table`` finds each method's name in the class of its handler's
+request. The handlers read through ``queries.py`` and publish through ``actions.py``.
+``queries.folded`` waits for the index, so that a result includes the newest messages.
+"""
 
 import asyncio
 import time
@@ -22,27 +27,30 @@ async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.Gathering]:
     await queries.folded(peer)
     after = await queries.open_gathering(peer, request.after) if request.after else None
     circle = None if request.circle is None else await peer.circles.find(request.circle)
-    page = queries.ListPage(request.list, _now_ms(), limit, after, circle.id if circle else None)
-    for each in await asyncio.to_thread(queries.list_gatherings, peer, page):
-        yield each
+    page = queries.ListPage(
+        request.list, _now_ms(), limit, after=after, circle=circle.id if circle else None
+    )
+    for gathering in await asyncio.to_thread(queries.list_gatherings, peer, page):
+        yield gathering
 
 
 async def _get(peer: Peer, request: api.Get) -> api.GatheringWithAttendees:
     gathering = await queries.open_gathering(peer, request.id)
     attendees = await asyncio.to_thread(queries.attendees_of, peer, gathering)
     community = await asyncio.to_thread(queries.community_of, peer, gathering.circle)
-    named = {gathering.host, *gathering.editors, *attendees, *gathering.said_yes}
+    named_people = {gathering.host, *gathering.editors, *attendees, *gathering.said_yes}
     return api.GatheringWithAttendees(
         **msgspec.structs.asdict(gathering),
         host_version=await asyncio.to_thread(queries.host_version, peer, gathering),
         attendees=attendees,
-        old_identities=sorted(named.intersection(community.replaced)) if community else [],
+        old_identities=sorted(named_people.intersection(community.replaced)) if community else [],
     )
 
 
 async def _create(peer: Peer, request: api.Create) -> api.Published:
     details = _details(request)
     origin = await actions.find_origin(peer, request.circle, request.poll)
+    # ``finish`` goes on if the caller goes away, so the files of a published gathering are shared.
     published = await finish(actions.create(peer, details, origin, is_dry_run=request.dry_run))
     return await _with_notices(request, published)
 
@@ -54,6 +62,7 @@ async def _edit(peer: Peer, request: api.Edit) -> api.Published:
 
 
 async def _with_notices(request: api.WriteRequest, published: api.Published) -> api.Published:
+    """Add a warning, in English, for each typed time that may have been meant otherwise."""
     notices = await asyncio.to_thread(doubts_of, request, published)
     return msgspec.structs.replace(published, notices=[*map(str, notices)])
 
@@ -83,14 +92,18 @@ async def _calendar(peer: Peer, request: api.Calendar) -> AsyncIterator[str]:
 
 
 def _details(request: api.WriteRequest) -> actions.Details:
+    """Return the details that a request gives; one that it leaves out stays absent.
+
+    Raises ApiError for ``recps``: whoever names recipients expects privacy, and would not get it.
+    """
     if request.recps is not None:
         raise ApiError(
             "usage",
             N_("A gathering cannot have recipients."),
             N_("To keep it private, announce it in a private circle."),
         )
-    given = msgspec.to_builtins(request)
-    return {name: given[name] for name in actions.DETAILS if name in given}
+    members = msgspec.to_builtins(request)
+    return {name: members[name] for name in actions.DETAILS if name in members}
 
 
 def _now_ms() -> float:

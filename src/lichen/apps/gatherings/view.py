@@ -1,10 +1,19 @@
 """The view of gatherings, with each author's latest value of each field and answer.
 
-Whose value counts depends on whom the reader blocks, so ``queries.py`` decides that. A row is only
-replaced by a later message of the same feed, which makes the fold commutative and idempotent.
+A *view* is a set of tables that its ``fold`` builds from the messages of the log:
+
+    gatherings          the first message of each gathering; ``host`` is its author
+    gatherings_fields   title, start, picture and so on (see ``content.Value``), for each author
+    gatherings_answers  whether each author attends
+
+``key`` is the id of the gathering in all three. Anybody may change a gathering, and whose value
+counts depends on whom the owner blocks, so ``queries.py`` decides that. So after a block, nothing
+has to be indexed anew. A row is never replaced by an earlier message of its feed, so neither the
+order of messages nor folding one twice changes the result.
 
 views.db has the public messages, and private.db the decrypted ones, in tables of the same names.
-Each row has the readers of its message, and counts only for a gathering that has the same.
+Each row has the *readers* of its message: empty for everybody, a group's id, or a list of people.
+It counts only for a gathering that has the same, so that all readers see the same gathering.
 """
 
 from collections.abc import Sequence
@@ -25,6 +34,10 @@ ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, message = excluded.message, said_ms = excluded.said_ms,
     epoch_ms = excluded.epoch_ms, link = excluded.link, text = excluded.text
 WHERE excluded.sequence >= sequence
+"""
+"""With ``>=``, a message that is folded again replaces its own ``said_ms``.
+
+The store does that after it has corrected the times of receipt of a clock that was ahead.
 """
 _SET_ANSWER = """
 INSERT INTO gatherings_answers VALUES (?, ?, ?, ?, ?)
@@ -61,20 +74,22 @@ class GatheringsView:
 
     def __init__(self, *, is_private: bool = False) -> None:
         self.name = "gatherings_private" if is_private else "gatherings"
+        # Raise a version when the schema or the fold changes, so that the tables are built again.
         self.version = 5 if is_private else 4
         self._is_private = is_private
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add gatherings, and update each author's fields and answer."""
         for row in rows:
-            if isinstance(row.content, str):
+            if isinstance(row.content, str):  # not decrypted
                 continue
             readers = readers_of(row.content, row.author, row.group) if self._is_private else PUBLIC
-            if readers is None:
+            if readers is None:  # it names a group whose key did not decrypt it
                 continue
             if row.type == "gathering":
-                circle = named if is_msg_id(named := row.content.get("circle")) else None
-                poll = named if is_msg_id(named := row.content.get("poll")) else None
+                # These are only claims. ``queries.py`` checks that the gathering belongs to them.
+                circle = link if is_msg_id(link := row.content.get("circle")) else None
+                poll = link if is_msg_id(link := row.content.get("poll")) else None
                 db.execute(_ADD, (row.key, row.author, readers, row.received_no, circle, poll))
                 _fold_details(db, row.key, row, row.content, readers)
             elif row.type == "about" and is_msg_id(key := row.content.get("about")):
@@ -88,6 +103,7 @@ PRIVATE_VIEW = GatheringsView(is_private=True)
 def _fold_details(
     db: apsw.Connection, key: MsgId, row: FoldRow, content: Content, readers: str
 ) -> None:
+    """Store the fields and the answer that a message gives for the gathering ``key``."""
     # Capped at the time of receipt: a change dated in the future would override all later ones.
     said_ms = believable_ms(row.timestamp, row.received_ms)
     source = (row.author, readers, row.sequence, row.key, said_ms)

@@ -1,6 +1,12 @@
 """Requests and results of the ``moderation.`` methods.
 
-The two that remove a feed are in ``service.py``, because their results are types of the peer.
+A *mute* hides a person, a thread or a word from the owner, in private. A *block* also stops
+fetching the person's messages, and is public or private. Other people's public blocks hide somebody
+if the owner subscribes to them as a *block list*, or if enough followed people block that person:
+the *threshold*. Neither hides anybody whom the owner follows or has chosen to show.
+
+The two requests that remove a feed are in ``service.py``, because their results are types of the
+peer.
 """
 
 import msgspec
@@ -18,12 +24,13 @@ class Person(msgspec.Struct, frozen=True, rename="camel"):
     reasons: dict[FeedId, str]
     """The reason given by each person who blocked or muted them."""
     is_private: bool = False
+    """The owner's mute or block is encrypted."""
     until_ms: float | None = msgspec.field(default=None, name="until")
     """The end of a mute, in milliseconds since 1970."""
 
 
 class ListHidden(StreamRequest[Person]):
-    """Stream the hidden people, those whom the owner hid first."""
+    """Stream the hidden people, beginning with those whom the owner has muted or blocked."""
 
     METHOD = "moderation.hidden"
     id: str | None = None
@@ -102,17 +109,27 @@ class CircleName(msgspec.Struct, frozen=True):
 
 
 class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
-    """What a public block or the removal of a feed affects. A private block affects none of it."""
+    """What a public block or the removal of a feed affects. A private block affects none of it.
+
+    "The other" is the person to block. A host is somebody whose computer runs other people's peers.
+    """
 
     is_blocked: bool
+    """The owner blocks the other already."""
     is_own_host: bool
     """The other hosts the owner. The block then withholds nothing until the owner moves out."""
     shared: list[CircleName]
     """The circles of both. A public block keeps the owner's answers from the other."""
     stewarded: list[CircleName]
-    """Those whose steward is the owner. A public block cuts the other off from them."""
+    """The shared circles whose steward is the owner.
+
+    A public block cuts the other off from them.
+    """
     handed_over: list[CircleName]
-    """Those whose steward the owner was. Lichen 0.3 withholds their minutes from the other."""
+    """The shared circles whose steward the owner was earlier.
+
+    Lichen 0.3 withholds their minutes from the other after a public block.
+    """
     cut_off: list[FeedId]
     """The people hosted by one of the two, whom a public block cuts off from the other."""
     cuts_off_later: bool
@@ -120,11 +137,14 @@ class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     lost: list[CircleName]
     """The circles whose steward the other is or was. Removing the feed loses them here."""
     stranded: list[FeedId]
-    """The members of those whose steward is the owner."""
+    """The further members of those circles in ``lost`` whose steward the owner is now."""
     as_steward: list[CircleName] = []
     """The shared circles whose steward the other is."""
     as_deputy: list[CircleName] = []
-    """Those whose deputy the other is. A public block keeps the owner from following them."""
+    """The shared circles whose deputy the other is.
+
+    After a public block, the other cannot admit the owner to a circle that continues one of them.
+    """
 
 
 class PreviewBlock(Request[BlockPreview]):

@@ -1,4 +1,7 @@
-"""The definition of the moderation app."""
+"""The moderation app: what it declares to the peer. ``later`` imports a module on first use.
+
+It has no tables of its own: the peer stores mutes and blocks, and applies them for all apps.
+"""
 
 from lichen.sdk import App, later
 
@@ -7,5 +10,5 @@ APP = App(
     package="lichen.apps.moderation",
     methods=later("lichen.apps.moderation.service:METHODS"),
     pages=later("lichen.apps.moderation.pages:PAGES"),
-    private_pages=later("lichen.apps.moderation.pages:PATHS"),
+    private_pages=later("lichen.apps.moderation.pages:PATHS"),  # which browsers must not cache
 )

@@ -1,4 +1,13 @@
-"""The ``moderation.`` methods. A decision that is already in effect publishes nothing."""
+"""The ``moderation.`` methods, which the forms in ``pages.py`` call too. ``api.py`` documents them.
+
+A *block* is a ``contact`` message, in public or encrypted to the owner. All other choices are
+private *facts*: values with a kind and a name, kept in encrypted messages to the owner. These are
+mutes, subscriptions to other people's *block lists*, exemptions from their blocks, and the
+*threshold*, which hides whom enough followed people block. Setting a fact to None removes it.
+
+A decision that is already in effect publishes nothing. ``blocks.LOCK`` is held from reading the
+present block until the new one is published.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -28,6 +37,7 @@ from lichen.words import N_
 WORD_CHARACTERS_MAX = 100
 """The maximum length of a muted word or phrase."""
 QUOTES = '"“”„«»'
+"""Quotation marks that somebody may type around a phrase. They are not part of the mute."""
 
 
 class PreviewRemoval(Request[Removal]):
@@ -50,42 +60,50 @@ class Remove(Request[Space]):
 
 async def _settings(peer: Peer, _request: api.GetSettings) -> api.Settings:
     network = await queries.own_network(peer)
-    chosen = network.choices
+    choices = network.choices
     threads = await asyncio.to_thread(queries.muted_threads, peer, network)
     return api.Settings(
-        [api.MutedWord(word, each.reason, each.until_ms) for word, each in chosen.words.items()],
-        [api.MutedThread(key, text, each.reason, each.until_ms) for key, text, each in threads],
-        sorted(chosen.lists),
-        sorted(chosen.shown),
-        threshold(len(network.follows)) if chosen.uses_threshold else None,
+        words=[
+            api.MutedWord(word, terms.reason, terms.until_ms)
+            for word, terms in choices.words.items()
+        ],
+        threads=[
+            api.MutedThread(key, text, terms.reason, terms.until_ms) for key, text, terms in threads
+        ],
+        lists=sorted(choices.lists),
+        shown=sorted(choices.shown),
+        threshold=threshold(len(network.follows)) if choices.uses_threshold else None,
     )
 
 
 async def _hidden(peer: Peer, request: api.ListHidden) -> AsyncIterator[api.Person]:
     network = await queries.own_network(peer)
-    causes = [each for each in queries.causes_in(network) if request.id in {None, each.feed}]
+    causes = [cause for cause in queries.causes_in(network) if request.id in {None, cause.feed}]
     for person in await asyncio.to_thread(queries.explain, peer, network, causes):
         yield person
 
 
-async def _preview(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Listed]:
-    owner = _other_feed(peer, request.id)
+async def _preview_list(peer: Peer, request: api.PreviewList) -> AsyncIterator[api.Listed]:
+    list_author = _other_feed(peer, request.id)
     network = await queries.own_network(peer)
-    effects = await asyncio.to_thread(queries.effects_of, peer, network, owner)
-    for each in await asyncio.to_thread(queries.with_reasons, peer, owner, [*effects.items()]):
-        yield each
+    effects = await asyncio.to_thread(queries.effects_of, peer, network, list_author)
+    for person in await asyncio.to_thread(
+        queries.with_reasons, peer, list_author, [*effects.items()]
+    ):
+        yield person
 
 
 async def mute(peer: Peer, request: api.Mute) -> api.Changed:
     """Mute a person, a thread or a word."""
-    kind, name = await _subject(peer, request)
+    kind, name = await _mute_subject(peer, request)
     terms = parse_terms(request.reason, request.until)
     return api.Changed(await set_mute(peer, kind, name, terms))
 
 
 async def unmute(peer: Peer, request: api.Unmute) -> api.Changed:
     """End a mute."""
-    return api.Changed(await set_mute(peer, *await _subject(peer, request), None))
+    kind, name = await _mute_subject(peer, request)
+    return api.Changed(await set_mute(peer, kind, name, None))
 
 
 async def block(peer: Peer, request: api.Block) -> Published:
@@ -93,6 +111,7 @@ async def block(peer: Peer, request: api.Block) -> Published:
     feed = _other_feed(peer, request.id)
     reason = parse_reason(request.reason)
     async with peer.lock(blocks.LOCK):
+        # The block is the last content. A private one may first have to end a public block.
         contents = await blocks.block_contents(peer, feed, reason, is_private=request.private)
         if not contents:
             return Published(already=True)
@@ -105,7 +124,7 @@ async def block(peer: Peer, request: api.Block) -> Published:
 async def preview_block(peer: Peer, request: api.PreviewBlock) -> api.BlockPreview:
     """Return what a public block or a removal would affect."""
     feed = _other_feed(peer, request.id)
-    await peer.private.folded()  # refuses a public token
+    await peer.private.folded()  # raises for a caller who may not read private data
     await peer.circles.folded()
     return await asyncio.to_thread(consequences.preview_block, peer, feed)
 
@@ -126,8 +145,11 @@ async def remove(peer: Peer, request: Remove) -> Space:
     feed = _other_feed(peer, request.id)
     if request.dry_run:
         raise ApiError("usage", N_("For a dry run, call moderation.previewRemoval."))
+    # Without a block, peers would send the feed again. An existing block is left alone, so that a
+    # private one does not become public, unless the request asks for a private one.
     if peer.relation(feed) != BLOCKS or request.private:
         await block(peer, api.Block(feed, request.reason, request.private))
+    # ``finish`` completes the removal even if the caller goes away.
     return await finish(peer.storage.remove(feed))
 
 
@@ -147,21 +169,28 @@ async def set_shown(peer: Peer, request: api.SetShown) -> api.Changed:
 
 async def set_threshold(peer: Peer, request: api.SetThreshold) -> api.Changed:
     """Turn the threshold on or off."""
+    # The threshold is on by default, so only turning it off is stored.
     value = None if request.on else False
     return api.Changed(await peer.private.facts.set(mutes.SETTING_FACT, mutes.THRESHOLD, value))
 
 
 def _other_feed(peer: Peer, feed: str | None) -> FeedId:
+    """Return a text as a feed's id. Raises ApiError if it is none, or is the owner's."""
     if not is_feed_id(feed) or feed == peer.id:
         raise ApiError("usage", N_("Give the id of somebody else."))
     return feed
 
 
-async def _subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
-    """Return the kind and name of the fact that stores a mute. A reply means its thread."""
+async def _mute_subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
+    """Return the kind and name of the fact that stores a mute. Raises ApiError.
+
+    A word wins over an id. The id of a reply stands for its thread.
+    """
     key = request.id
     word = request.word
     if word is not None:
+        # Words are stored as they are matched, without case. ``clean_line`` shortens to its limit,
+        # and a larger one lets an overlong phrase be refused.
         word = plain_words(clean_line(word, 2 * WORD_CHARACTERS_MAX)).strip(f"{QUOTES} ")
         if not 0 < len(word) <= WORD_CHARACTERS_MAX:
             raise ApiError(
@@ -172,18 +201,21 @@ async def _subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
     if not is_msg_id(key):
         return mutes.PERSON_FACT, _other_feed(peer, key)
     stored = peer.log.get(key)
+    # A missing message does not tell its thread, so its own id is used. So is an id that is muted
+    # already, such as a reply's that was missing then, so that this mute can be ended.
     if stored is None or key in (await queries.own_network(peer)).choices.threads:
         return mutes.THREAD_FACT, key
     content = content_of(stored)
     if not isinstance(content, dict):
         raise ApiError("usage", N_("This message is private. Only public threads can be muted."))
-    return mutes.THREAD_FACT, root if is_msg_id(root := content.get("root")) else key
+    root = content.get("root")
+    return mutes.THREAD_FACT, root if is_msg_id(root) else key
 
 
 METHODS = method_table(
     _settings,
     _hidden,
-    _preview,
+    _preview_list,
     mute,
     unmute,
     block,

@@ -1,4 +1,9 @@
-"""``article list``, ``show`` and ``publish``."""
+"""The commands ``article list``, ``show`` and ``publish``, which call the ``articles.`` methods.
+
+An article is a public text that is too long for a message. Its message has the title and names a
+blob, a file that peers fetch separately, so the text may be missing although the article is listed.
+The commands' docstrings are the translated help.
+"""
 
 import sys
 from pathlib import Path
@@ -24,6 +29,10 @@ _ERRORS = {
     "unreadable": (Exit.INVALID, _("This article has no readable text.")),
     "deleted": (Exit.NOT_FOUND, _("Deleted by its author.")),
 }
+"""The exit code and the message for each ``api.State`` without a text.
+
+``unasked`` is missing because ``articles.get`` requests any missing text.
+"""
 
 
 @command(
@@ -33,15 +42,17 @@ _ERRORS = {
 async def list_command(session: Session, since: Since) -> None:
     """List articles, last received first."""
     async with session.client() as client:
-        found = [
-            each async for each in ListArticles().stream(client) if since.includes(each.timestamp)
+        articles = [
+            article
+            async for article in ListArticles().stream(client)
+            if since.includes(article.timestamp)
         ]
         names = Names(client)
-        await names.learn(each.author for each in found)
+        await names.learn(article.author for article in articles)
         await cli.warn_if_incomplete(session.out, client)
-    for article in found:
-        session.out.value(article, _head(article, names))
-    if not found:
+    for article in articles:
+        session.out.value(article, _heading(article, names))
+    if not articles:
         session.out.info(since.if_empty(_("No articles yet. Publish one: lichen article publish")))
 
 
@@ -54,19 +65,21 @@ async def list_command(session: Session, since: Since) -> None:
 async def show_command(session: Session, message: str) -> None:
     """Print the Markdown of an article. A running peer asks others for a missing text."""
     async with session.client() as client:
-        found = await GetArticle(await cli.resolve_id(client, message, cli.MESSAGE)).call(client)
-        article = found.article
+        answer = await GetArticle(await cli.resolve_id(client, message, cli.MESSAGE)).call(client)
+        article = answer.article
         names = Names(client)
         await names.learn([article.author])
-        text = cli.safe_block(found.text).rstrip("\n")
+        text = cli.safe_block(answer.text).rstrip("\n")
         if sys.stdout.isatty():  # a file or a program gets the source, with its links
             text = await cli.render_text(text, names, prefix="")
-    if error := _ERRORS.get(found.state):
+    if error := _ERRORS.get(answer.state):
+        exit_code, error_text = error
         blob = article.blob
         hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
-        raise ApiError(error[0].slug, error[1], hint)
-    session.out.info(_head(article, names))
-    session.out.value(found, text)
+        raise ApiError(exit_code.slug, error_text, hint)
+    # Not on standard output, so that a pipe gets only the text.
+    session.out.info(_heading(article, names))
+    session.out.value(answer, text)
 
 
 @command(
@@ -107,7 +120,8 @@ async def publish_command(
     cli.report_published(session.out, answer, _("Manyverse may not show articles."))
 
 
-def _head(article: Article, names: Names) -> str:
+def _heading(article: Article, names: Names) -> str:
+    """Return one line with time, author, title and id. A content warning replaces the title."""
     time = cli.local_time(article.timestamp)
     title = article.content_warning or article.title
     return (

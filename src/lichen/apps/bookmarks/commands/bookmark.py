@@ -1,4 +1,9 @@
-"""``bookmark`` and ``tag``, with their subcommands."""
+"""The commands ``bookmark`` and ``tag``, which call the ``bookmarks.`` and ``tags.`` methods.
+
+Their docstrings are the translated help. ``session.ask(..., id=MESSAGE)`` completes a short message
+id in the request before it calls the method. ``session.out.value`` prints its first argument with
+``--json``, and otherwise its second.
+"""
 
 import click
 
@@ -24,6 +29,7 @@ from lichen.sdk.cli import (
 )
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
+"""The exit codes that the help lists for a command that looks something up."""
 
 
 @command("list", examples=("lichen bookmark list",), exits=DATA_EXITS)
@@ -37,27 +43,28 @@ async def list_command(session: Session, since: Since) -> None:
 @click.argument("message", metavar="ID")
 async def add_command(session: Session, message: str) -> None:
     """Bookmark a message."""
-    await _set(session, message, _("Bookmark added."), removes=False)
+    await _set_bookmark(session, message, _("Bookmark added."), removes=False)
 
 
 @command("remove", examples=("lichen bookmark remove %Kwa6Ey",), exits=FINDS)
 @click.argument("message", metavar="ID")
 async def remove_command(session: Session, message: str) -> None:
     """Remove the bookmark of a message."""
-    await _set(session, message, _("Bookmark removed."), removes=True)
+    await _set_bookmark(session, message, _("Bookmark removed."), removes=True)
 
 
-async def _set(session: Session, message: str, done: str, *, removes: bool) -> None:
+async def _set_bookmark(session: Session, message: str, done_text: str, *, removes: bool) -> None:
     answer = await session.ask(api.SetBookmark(message, removes), id=MESSAGE)
-    same = _("Nothing to change; nothing was published.")
-    session.out.value(answer, same if answer.already else done)
+    unchanged_text = _("Nothing to change; nothing was published.")
+    session.out.value(answer, unchanged_text if answer.already else done_text)
 
 
 async def _show_lines(session: Session, request: StreamRequest[api.Line], since: Since) -> None:
     """Print the messages that a request streams, one line each."""
+    # A missing or hidden message has no time, so ``--since`` leaves it out.
     async with session.client() as client:
         lines = [
-            each async for each in request.stream(client) if since.includes(each.timestamp or 0)
+            line async for line in request.stream(client) if since.includes(line.timestamp or 0)
         ]
         names = Names(client)
         await names.learn(line.author for line in lines if line.author)
@@ -87,11 +94,11 @@ async def list_tags_command(session: Session, message: str | None) -> None:
     """List your tags and those that others used lately, or the tags of a message."""
     async with session.client() as client:
         key = None if message is None else await resolve_id(client, message, MESSAGE)
-        found = [each async for each in api.ListTags(key).stream(client)]
+        tags = [tag async for tag in api.ListTags(key).stream(client)]
         await warn_if_incomplete(session.out, client)
-    for tag in found:
+    for tag in tags:
         session.out.value(tag, f"{tag.id}  {safe_line(tag.name)} ({tag.count})")
-    if not found:
+    if not tags:
         session.out.info(_("This list is empty"))
 
 

@@ -1,4 +1,12 @@
-"""The ``lichen gathering`` commands."""
+"""The ``lichen gathering`` commands.
+
+Each command calls a ``gatherings.*`` method of the peer (``api.py``) and prints the result. Their
+docstrings are the translated help. ``session.out.value`` prints its first argument with ``--json``,
+and otherwise its second.
+
+A gathering's *host* is its organiser, but anybody who can read it may change it. Those who said yes
+to its date in a poll count as going until they answer the gathering itself.
+"""
 
 import time
 from collections.abc import Callable
@@ -16,8 +24,10 @@ from lichen.sdk import cli, local_zone
 from lichen.sdk.cli import WORDS, Names, Session, _, command
 
 FINDS = (*cli.DATA_EXITS, cli.Exit.NOT_FOUND)
+"""The exit codes that the help lists for a command that looks something up."""
 PUBLISHES = (*FINDS, cli.Exit.INVALID, cli.Exit.UNREACHABLE)
-_OPTIONS = (
+"""The exit codes that the help lists for a command that publishes."""
+_DETAIL_OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
     click.option(
@@ -65,16 +75,17 @@ async def list_command(
     """
     async with session.client() as client:
         key = None if after is None else await cli.resolve_id(client, after, cli.MESSAGE)
-        found = await since.page(client, api.List(which, limit, key, circle), field="startMs")
+        gatherings = await since.page(client, api.List(which, limit, key, circle), field="startMs")
         await cli.warn_if_incomplete(session.out, client)
-    _table(session.out, found)
-    if not found:
+    _print_table(session.out, gatherings)
+    if not gatherings:
         session.out.info(_("No gatherings in this list. Announce one: lichen gathering create"))
-    elif len(found) == limit:
-        more = _("There may be more: lichen gathering list {list} --after {id}")
+    elif len(gatherings) == limit:
+        hint = _("There may be more: lichen gathering list {list} --after {id}")
+        # The whole command in the first hint would lose these filters.
         if since.ms is not None or circle is not None:
-            more = _("There may be more. Add: --after {id}")
-        session.out.info(more.format(list=which, id=found[-1].id))
+            hint = _("There may be more. Add: --after {id}")
+        session.out.info(hint.format(list=which, id=gatherings[-1].id))
 
 
 @command("show", examples=("lichen gathering show %Kwa6Ey",), exits=FINDS)
@@ -82,41 +93,42 @@ async def list_command(
 async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
-        one = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
-        names = Names(client, one.id if one.readers else None)
-        await names.learn([one.host, *one.editors, *one.attendees, *one.said_yes, *one.recipients])
-        description = await cli.render_text(one.description, names)
+        event = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
+        # For a private gathering, people get the names that its circle knows.
+        names = Names(client, event.id if event.readers else None)
+        await names.learn(
+            [event.host, *event.editors, *event.attendees, *event.said_yes, *event.recipients]
+        )
+        description = await cli.render_text(event.description, names)
         await cli.warn_if_incomplete(session.out, client)
-    span, local_span = (
-        times.format_span(WORDS, one.start_ms, one.end_ms, zone)
-        for zone in (one.zone, times.local_zone())
-    )
+    span = times.format_span(WORDS, event.start_ms, event.end_ms, event.zone)
+    local_span = times.format_span(WORDS, event.start_ms, event.end_ms, times.local_zone())
 
     def name(feed: str) -> str:
-        mark = f" [{_('their old identity')}]" if feed in one.old_identities else ""
-        return names.name(feed) + mark
+        suffix = f" [{_('their old identity')}]" if feed in event.old_identities else ""
+        return names.name(feed) + suffix
 
     facts = {
-        _("Cancelled"): one.cancelled.reason if one.cancelled else "",
+        _("Cancelled"): event.cancelled.reason if event.cancelled else "",
         _("When"): span,
         _("Your time"): "" if local_span == span else local_span,
-        _("Where"): one.location,
-        _("Circle"): one.circle_name or one.circle,
-        _("Question"): one.poll,
-        _("Organised by"): name(one.host),
-        _("Changed by"): ", ".join(map(name, one.editors)),
-        **_overridden(one),
-        _("Sent to"): ", ".join(map(names.name, one.recipients)),
-        _("Going"): ", ".join(map(name, [*one.attendees, *one.said_yes])),
-        _("Not confirmed yet"): ", ".join(map(name, one.said_yes)),
-        _("Picture"): one.image,
+        _("Where"): event.location,
+        _("Circle"): event.circle_name or event.circle,
+        _("Question"): event.poll,
+        _("Organised by"): name(event.host),
+        _("Changed by"): ", ".join(map(name, event.editors)),
+        **_overridden_facts(event),
+        _("Sent to"): ", ".join(map(names.name, event.recipients)),
+        _("Going"): ", ".join(map(name, [*event.attendees, *event.said_yes])),
+        _("Not confirmed yet"): ", ".join(map(name, event.said_yes)),
+        _("Picture"): event.image,
     }
-    lines = [session.out.style(_title(one), "bold"), one.id]
+    lines = [session.out.style(_title(event), "bold"), event.id]
     lines += [f"{label}: {cli.safe_line(fact)}" for label, fact in facts.items() if fact]
-    if one.is_in_doubt(time.time() * 1000):
+    if event.is_in_doubt(time.time() * 1000):
         lines.append(_("The organiser has left the circle, so this may not take place."))
     lines += ["", description]
-    session.out.value(one, "\n".join(lines).rstrip())
+    session.out.value(event, "\n".join(lines).rstrip())
 
 
 @command(
@@ -136,10 +148,10 @@ async def show_command(session: Session, gathering: str) -> None:
 async def reminders_command(session: Session, before: str | None, dismiss: bool) -> None:
     """List the gatherings you attend that start soon or have started."""
     async with session.client() as client:
-        found = await api.Reminders(before, dismiss).call(client)
+        gatherings = await api.Reminders(before, dismiss).call(client)
         await cli.warn_if_incomplete(session.out, client)
-    _table(session.out, found)
-    if not found:
+    _print_table(session.out, gatherings)
+    if not gatherings:
         session.out.info(_("No reminder is due."))
 
 
@@ -166,34 +178,37 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
         session.out.document(text)
 
 
-def _overridden(one: api.GatheringWithAttendees) -> dict[str, str]:
+def _overridden_facts(gathering: api.GatheringWithAttendees) -> dict[str, str]:
     """Return the host's time and place where somebody else has changed them."""
-    hosts = one.host_version
+    by_host = gathering.host_version
     facts = {}
-    if hosts.start_ms and (hosts.start_ms, hosts.end_ms) != (one.start_ms, one.end_ms):
-        span = times.format_span(WORDS, hosts.start_ms, hosts.end_ms, hosts.zone)
+    if by_host.start_ms and (by_host.start_ms, by_host.end_ms) != (
+        gathering.start_ms,
+        gathering.end_ms,
+    ):
+        span = times.format_span(WORDS, by_host.start_ms, by_host.end_ms, by_host.zone)
         facts[_("Time given by the organiser")] = span
-    if hosts.location != one.location:
-        facts[_("Place given by the organiser")] = hosts.location
+    if by_host.location != gathering.location:
+        facts[_("Place given by the organiser")] = by_host.location
     return facts
 
 
-def _table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
+def _print_table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
     if out.is_json:
-        for each in gatherings:
-            out.line_of_json(each)
+        for gathering in gatherings:
+            out.line_of_json(gathering)
     elif gatherings:
         zone = times.local_zone()
         answers = {True: _("yes"), False: _("no"), None: ""}
         rows = [
             (
-                cli.short_id(each.id),
-                times.encode_time(each.start_ms, zone).replace("T", " "),
-                WORDS.number(each.going_count),
-                answers[each.has_said_yes or each.is_attending],
-                _title(each),
+                cli.short_id(gathering.id),
+                times.encode_time(gathering.start_ms, zone).replace("T", " "),
+                WORDS.number(gathering.going_count),
+                answers[gathering.has_said_yes or gathering.is_attending],
+                _title(gathering),
             )
-            for each in gatherings
+            for gathering in gatherings
         ]
         out.table((_("ID"), _("START"), _("GOING"), _("YOU"), _("TITLE")), rows)
 
@@ -207,7 +222,8 @@ def _title(gathering: api.Gathering) -> str:
 
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
     """Add the options for the details of a gathering."""
-    for option in reversed(_OPTIONS):
+    # Decorators apply from the bottom up, so this keeps the order in the help.
+    for option in reversed(_DETAIL_OPTIONS):
         function = option(function)
     return function
 
@@ -243,7 +259,7 @@ async def create_command(
             raise cli.usage_error(_("A gathering needs a start."), hint)
         # A running peer may have been started with another TZ.
         details["zone"] = details["zone"] or local_zone(is_needed=True).name
-    await _write(session, api.Create(dry_run=is_dry_run, **details), encoding)
+    await _publish_details(session, api.Create(dry_run=is_dry_run, **details), encoding)
 
 
 @command(
@@ -265,7 +281,7 @@ async def edit_command(
     An empty value removes the end, place, description or picture. Without --end the gathering keeps
     its length. Without --zone, times are in its time zone.
     """
-    await _write(session, api.Edit(gathering, dry_run=is_dry_run, **details), encoding)
+    await _publish_details(session, api.Edit(gathering, dry_run=is_dry_run, **details), encoding)
 
 
 @command("attend", examples=("lichen gathering attend %Kwa6Ey",), exits=PUBLISHES)
@@ -273,7 +289,7 @@ async def edit_command(
 @cli.dry_run_option
 async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say that you will attend a gathering. Everybody who can read it sees that."""
-    await _publish(session, api.Attend(gathering, True, is_dry_run))
+    await _publish(session, api.Attend(gathering, attending=True, dry_run=is_dry_run))
 
 
 @command("decline", examples=("lichen gathering decline %Kwa6Ey",), exits=PUBLISHES)
@@ -281,7 +297,7 @@ async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> 
 @cli.dry_run_option
 async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say that you cannot attend a gathering. Everybody who can read it sees that."""
-    await _publish(session, api.Attend(gathering, False, is_dry_run))
+    await _publish(session, api.Attend(gathering, attending=False, dry_run=is_dry_run))
 
 
 @command(
@@ -300,20 +316,29 @@ async def cancel_command(
     session: Session, gathering: str, reason: str, undo: bool, is_dry_run: bool
 ) -> None:
     """Cancel a gathering, as its organiser or the steward of its circle."""
-    await _publish(session, api.Cancel(gathering, not undo, reason, WORDS.language, is_dry_run))
+    request = api.Cancel(
+        gathering, cancelled=not undo, reason=reason, language=WORDS.language, dry_run=is_dry_run
+    )
+    await _publish(session, request)
 
 
 def _print_time(out: cli.Output, published: api.Published) -> None:
-    """Print how the typed times were interpreted."""
-    for fields in (dict(parse_fields(each)) for each in published.contents):
+    """Print the start and the end that the contents set, to show how typed times were read."""
+    for fields in (dict(parse_fields(content)) for content in published.contents):
         if start := fields.get(START):
             end_ms = fields[END].epoch_ms if END in fields else None
             span = times.format_span(WORDS, start.epoch_ms, end_ms, start.text)
             out.info(f"{_('When')}: {span}")
 
 
-async def _write(session: Session, request: api.WriteRequest, encoding: str | None) -> None:
-    """Check the picture and read the description that a request names, and publish it."""
+async def _publish_details(
+    session: Session, request: api.WriteRequest, encoding: str | None
+) -> None:
+    """Publish a new or changed gathering whose request still has the options as typed.
+
+    Its ``image`` is a file's path, or "" to remove the picture. A description of "-" is read from
+    standard input.
+    """
     if request.image:
         cli.check_files([Path(request.image)], ())
     if request.description == "-":
@@ -326,6 +351,11 @@ async def _publish(
     request: api.WriteRequest | api.Attend | api.Cancel,
     picture: str | None = None,
 ) -> None:
+    """Send a request, and print what was published, or would be in a dry run.
+
+    Short ids in the request are completed first. ``picture`` is the path of a file, which is stored
+    as a blob whose link becomes the request's ``image``.
+    """
     async with session.client() as client:
         if isinstance(request, api.Edit | api.Attend | api.Cancel):
             request.id = await cli.resolve_id(client, request.id, cli.MESSAGE)
@@ -337,9 +367,11 @@ async def _publish(
             is_private = bool(trial.group or trial.recipients)
             link = await attach_picture(client, Path(picture), is_private=is_private)
             request = replace(request, image=link)
-        published, out = await request.call(client), session.out
+        published = await request.call(client)
+    out = session.out
     if published.notices and isinstance(request, api.WriteRequest):
-        for notice in doubts_of(request, published):  # the peer's are in English
+        # These warn of times that may be misread. The peer's are in English, so they are made anew.
+        for notice in doubts_of(request, published):
             out.alert(WORDS.translate(notice))
     if not published.contents:
         out.value(published, _("Nothing to change; nothing was published."))
@@ -347,12 +379,12 @@ async def _publish(
         lines = [encode_compact(content) for content in published.contents]
         out.value(published, "\n".join(lines))
         _print_time(out, published)
-        words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        summary = _("{count} bytes of content, readable by everybody. Nothing was published.")
         if published.group:
-            words = _("{count} bytes of content, encrypted for a group. Nothing was published.")
+            summary = _("{count} bytes of content, encrypted for a group. Nothing was published.")
         elif published.recipients:
-            words = _("{count} bytes of content, encrypted. Nothing was published.")
-        out.info(words.format(count=WORDS.number(len("".join(lines).encode()))))
+            summary = _("{count} bytes of content, encrypted. Nothing was published.")
+        out.info(summary.format(count=WORDS.number(len("".join(lines).encode()))))
     else:
         out.value(published, published.id)
         _print_time(out, published)
