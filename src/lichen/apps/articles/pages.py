@@ -1,9 +1,9 @@
 """The pages to list, read and write articles: public texts that are too long for a message.
 
 The text is a blob, a file that peers fetch separately, so a page may have to wait for it. An
-article is *hidden* if the owner mutes or blocks its author, or mutes a word in it; a ``Cause`` says
-which. ``service.py`` reads and publishes, and ``TextForm`` handles drafts, previews and
-attachments.
+article is *hidden* if the owner hides its author, such as by a mute or a block, or mutes a word in
+it; a ``Cause`` says which. ``service.py`` reads and publishes, and ``TextForm`` handles drafts,
+previews and attachments.
 """
 
 import asyncio

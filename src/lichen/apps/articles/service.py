@@ -5,7 +5,7 @@ the summary, and names a *blob* with the Markdown: a file that peers fetch separ
 So an article can be listed while its text is missing.
 
 The app has no tables of its own, and reads the peer's index of messages by type. An article is
-*hidden* if the owner mutes or blocks its author, or mutes a word in it.
+*hidden* if the owner hides its author, such as by a mute or a block, or mutes a word in it.
 """
 
 import asyncio
@@ -44,7 +44,7 @@ PAGE_ARTICLES = 20
 SCANNED_MAX = 200
 """The most articles read for one page, in case most are deleted or hidden."""
 MENTIONS_MAX = 100
-"""The most mentions tried in the message; fewer fit. The others remain links in the text."""
+"""The most mentions in the message, if that many fit. The others remain links in the text."""
 
 
 async def find_article(peer: Peer, key: str | None) -> api.Article:

@@ -6,8 +6,8 @@ to a message or removes it again, for themselves alone.
 
 The table ``bookmarks_tags`` (``view.py``) has each author's latest use for each tag and message.
 Its ``feed`` is the author's *mark*, an integer made from their id, and ``received_no`` is the
-position of the use in this peer's log. Uses by people whom the owner hides, by a mute or a block,
-are ignored. In the SQL, ``+`` before a column keeps SQLite from using an index on it.
+position of the use in this peer's log. Lists and counts leave out the uses by people whom the owner
+hides, such as by a mute. In the SQL, ``+`` before a column keeps SQLite from using an index on it.
 """
 
 import asyncio
@@ -111,7 +111,8 @@ async def set_tag(peer: Peer, key: MsgId, id_or_name: str, *, is_set: bool) -> S
         await peer.folded()
         on_message = await asyncio.to_thread(tags_on, peer, key)
         own_on_message = [listed for listed in on_message if listed.is_mine]
-        # A name means the owner's tag on this message, else any of theirs, else somebody else's.
+        # A name means the owner's tag on this message, else any of theirs, else somebody else's on
+        # this message. A name that others use only elsewhere creates a new tag.
         candidates = [*own_on_message, *await asyncio.to_thread(own_tags, peer), *on_message]
         tag = find_tag(candidates, id_or_name)
         is_set_already = any(listed.id == tag for listed in own_on_message)

@@ -156,10 +156,11 @@ async def create(
             gathering_id = (await peer.publish([content]))[0].key
             _share_files(peer, details)
         return Published(gathering_id, [content], group)
+    # Only a check, before anything is signed. The placeholder is as long as the real id.
+    _addressed_and_checked(peer, encode_update(_NO_ID, fields, _NO_ID), PUBLIC)
     # In public, as in Patchwork, the fields and the answer follow in messages of their own. All
     # three are one transaction, so that a crash cannot leave a gathering without its date. Each
     # function gets the messages signed before it, since the id is not known until then.
-    _addressed_and_checked(peer, encode_update(_NO_ID, fields, _NO_ID), PUBLIC)
     if not is_dry_run:
         stored_root, *_ = await peer.publish(
             [
@@ -182,7 +183,7 @@ async def change(
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
         fields = await asyncio.to_thread(_changed_fields, peer, details, old, old.readers)
-        # Programs that know no cancelling learn of it only from "Cancelled:" in the title.
+        # Programs that know no cancelling go by "Cancelled:" in the title, so it must stay.
         if old.cancelled and "title" in fields:
             raise ApiError("refused", _IS_CANCELLED)
         update = _addressed_and_checked(

@@ -48,7 +48,7 @@ def may_cancel(
     # The steward has admitted this key in the place of the host's, such as after a lost phone.
     if feed == circle.newest_key(host):
         return True
-    # The author signed an entry as steward after the step, so the step came before any handover.
+    # The author signed an entry as steward after the step, so their time in office had not ended.
     # Both are in one feed, whose order needs no clock.
     if step is not None and any(
         before.state.steward == feed == entry.statement.author
@@ -71,7 +71,7 @@ def may_cancel(
 def valid_steps(
     peer: Peer, host: FeedId, circle: Circle | None, steps: Sequence[Step]
 ) -> Iterator[Step]:
-    """Yield, unchanged, the steps whose authors had the right to take them."""
+    """Yield, unchanged, the steps that count by ``may_cancel``."""
     said_ms_by_id: dict[str | None, float] = {step.message: step.said_ms for step in steps}
     for step in steps:
         # A step is no older than the one that it follows. Otherwise a former steward could undo

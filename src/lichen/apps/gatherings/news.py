@@ -109,9 +109,12 @@ def _news_of(
     if step and gathering.cancelled:
         yield step.key, step, N_("{name} cancelled a gathering", name="{name}")
         return
+    # Any other gathering is public and has no circle or poll. Here it gets items only for a
+    # cancellation or its undoing.
     is_shared = bool(gathering.poll or gathering.circle or gathering.readers)
     # The id has the start, so a move is news again: a yes in the date poll does not move with it.
     start_item_id = f"{gathering.id} {gathering.start_ms}"
+    # An undoing takes the place of the item about the start, unless a new start arrived after it.
     if step and step.received_no > start.received_no:
         sentence = N_("{name} says that a gathering takes place after all", name="{name}")
         yield step.key, step, sentence

@@ -224,7 +224,8 @@ async def show_one(visit: Visit) -> Answer:
         field: messages[key].author for field, key in gathering.sources.items() if key in messages
     }
     # In a circle, even a blocked member's changes count. Their picture and description are folded
-    # away until a tap. Files that they or strangers have added are not fetched.
+    # away until a tap. Files that they have added are not fetched, nor are those of ``strangers``:
+    # the editors whom the owner does not know, which never includes the host.
     blocks = network_of(peer, peer.id).blocks
     fields_by_blocked = {field for field, author in authors.items() if author in blocks}
     fields_by_strangers = {field for field, author in authors.items() if author in strangers}
@@ -318,7 +319,7 @@ def _discussion_path(peer: Peer, gathering: Gathering, group_root: MsgId | None)
 
 
 def _picture_markdown(visit: Visit, gathering: Gathering, *, may_fetch: bool) -> str:
-    """Return the picture as Markdown; "" if there is none, or it may not be fetched.
+    """Return the picture as Markdown; "" if there is none, or a missing one may not be fetched.
 
     Showing a missing picture requests it from peers. That needs ``may_fetch``, and that this peer
     replicates the feed of whoever set it.

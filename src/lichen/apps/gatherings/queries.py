@@ -5,10 +5,11 @@ and builds a ``Gathering``, for the pages, methods, reminders and news. Its *hos
 Its *readers* are empty if it is public, and otherwise name a private group or some people.
 
 Anybody may change a gathering, and the latest change of each field wins, as in Patchwork. People
-whom the owner *hides*, by a mute or a block, are not counted as attendees. They can change only
-their own gatherings, and blocked people not even those. The *trusted* version of a gathering has
-only the changes of its host and of people whom the owner knows; reminders use it. In a circle, no
-fellow member is hidden or blocked in this sense (``fellows.py``).
+whom the owner *hides*, by a mute, a block or other people's blocks, are not counted as attendees.
+They can change only their own gatherings, and those whom the owner blocks not even these. The
+*trusted* version of a gathering has only the changes of its host and of people whom the owner
+knows; reminders use it. In a circle that the owner has joined, no fellow member is hidden or
+blocked in this sense (``fellows.py``).
 
 If the asker of a date poll hosts its gathering, those who said yes to its start are *expected*
 until they answer the gathering. They are not attendees, since they have signed nothing about it.

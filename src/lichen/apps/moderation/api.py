@@ -1,9 +1,10 @@
 """Requests and results of the ``moderation.`` methods.
 
 A *mute* hides a person, a thread or a word from the owner, in private. A *block* also stops
-fetching the person's messages, and is public or private. Other people's public blocks hide somebody
-if the owner subscribes to them as a *block list*, or if enough followed people block that person:
-the *threshold*. Neither hides anybody whom the owner follows or has chosen to show.
+fetching the person's messages, unless the owner's circles need them, and is public or private.
+Other people's public blocks hide somebody if the owner subscribes to them as a *block list*, or if
+enough followed people block that person: the *threshold*. Neither hides anybody whom the owner
+follows or has chosen to show.
 
 The two requests that remove a feed are in ``service.py``, because their results are types of the
 peer.

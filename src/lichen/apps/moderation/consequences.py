@@ -1,8 +1,9 @@
 """What a public block, or the removal of a feed, does to the owner's circles and to others.
 
-Pages and commands warn with this before they act. Peers exchange no feed with somebody whom its
-author blocks in public. So such a block keeps the owner's answers from the other person and, if the
-owner is a steward, the circle's minutes too. Removing a steward's feed deletes those minutes here.
+Pages and commands warn with this before they act. As a rule, peers do not pass a feed to somebody
+whom its author blocks in public. So such a block keeps the owner's answers from the other person
+and, if the owner is a steward, the circle's minutes too. Removing a steward's feed deletes those
+minutes here.
 
 The *steward* leads a circle and records its members in the *minutes*. The *deputy* may take over by
 founding a new circle, and a *community* is a circle with such continuations. A *host* is somebody
