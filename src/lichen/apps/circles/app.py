@@ -66,8 +66,11 @@ async def _run_duties(peer: Peer, involved: asyncio.Event) -> None:
 
     Looking for duties reads all current polls. So if nothing was due, the loop waits until their
     *basis* changes, a value that reflects the messages on which they depend. If something was due,
-    it may have had to wait, and is tried again after any message. A phone that tells the time also
-    ends the wait, since the close of a poll may wait for a second clock to confirm its deadline.
+    it may have had to wait, and is tried again after any message.
+
+    This computer's clock may be wrong, so an automatic close waits until a second clock is past the
+    deadline too. That can be the clock of a phone which is signed in on this computer. So the wait
+    also ends when such a phone tells its time.
     """
     await asyncio.sleep(PAUSE_S)
     while True:
@@ -114,7 +117,8 @@ async def _wait_for_change(
         has_clock_jumped = abs(time.time() - started_s) > CHECK_S
         if idle_basis is None or phone_time.is_set() or has_clock_jumped:
             return
-        # The basis is read from the indexes, so let them take in the new messages first.
+        # The basis is read from the indexes of circles, polls and private groups. Unless all three
+        # cover the log up to its last message, wait until they have taken in the new ones.
         if not (_is_indexed(peer) and peer.private.views.shows("groups", peer.log.last_no)):
             await folded(peer)
         if not _is_indexed(peer) or duty_basis(peer) != idle_basis:
@@ -191,7 +195,10 @@ async def _home_part(visit: Visit) -> Shown | None:
 
 
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the owner's circles that would lack messages without a feed."""
+    """Return the owner's circles that depend on the messages of a feed, such as a member's.
+
+    Of a circle and its continuations, ``homes`` has only the one in which the owner writes.
+    """
     return [
         Tie(
             kind=CIRCLE,

@@ -38,7 +38,10 @@ So a selection lacks no current poll if the clock goes back a little, and ``quer
 it all day.
 """
 CHANGED_MAX = 1_000
-"""Beyond this many changed ids, which may be those of strangers, the places are read again."""
+"""If more ids than this have new messages, the places are read again instead.
+
+The index lists the changes of all polls that it has, including those that do not concern the owner.
+"""
 LATEST_MAX = 10
 """How many of a circle's newest old polls are remembered, for the last results on its page."""
 
@@ -160,7 +163,8 @@ def _selection(peer: Peer, places: Collection[str], now_ms: float) -> _Selection
         selection.mark = mark
         _update(peer, selection, places, changed, now_ms)
         selections.last = selection
-        # The index had no gaps at the mark, and has only grown while the polls were judged.
+        # Later calls may build on this selection only if the index was complete when ``mark`` was
+        # taken, and has gained nothing but new messages since.
         if statements.holds(mark):
             selections.last_complete = selection
         return selection

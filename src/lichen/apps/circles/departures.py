@@ -126,8 +126,9 @@ def removal_from(community: Community, circle: Circle, feed: FeedId) -> Statemen
 def last_listing(circles: Sequence[Circle], feed: FeedId) -> Circle | None:
     """Return the latest of some circles that lists somebody, unless a later one has removed them.
 
-    ``circles`` has the latest first, and each continues the next. ``Community.member`` is for
-    showing and warning. This reads only the minutes, so it can decide an admission.
+    ``circles`` has the latest first, and each continues the next. The result can decide an
+    admission, so it is read from the minutes. ``Community.member`` names such a circle too, but no
+    count or key may depend on a ``Community``, which differs between peers while messages travel.
     """
     for circle in circles:
         if feed in circle.members:

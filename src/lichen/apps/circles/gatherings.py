@@ -170,6 +170,7 @@ def _gatherings_of(peer: Peer, tally: Tally) -> list[Statement]:
     organisers = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
     if tally.circle is None:
         organisers -= network_of(peer, peer.id).hidden
+    # ``read_beside`` reads the messages that name the poll, and caches them as long as its tally.
     return [
         gathering
         for gathering in read_beside(peer, tally, poll.key, _parse_gatherings)
@@ -178,7 +179,10 @@ def _gatherings_of(peer: Peer, tally: Tally) -> list[Statement]:
 
 
 def _parse_gatherings(_poll_id: str, statements: Sequence[Statement]) -> list[Statement]:
-    """Return the gatherings among messages, except those written after a removal for good."""
+    """Return the gatherings among messages, except the silenced ones.
+
+    A private circle silences what somebody writes after it has removed them for good.
+    """
     return [
         statement
         for statement in statements

@@ -10,8 +10,8 @@ each poll is counted when its turn comes. The *board*, a circle's list of tasks,
 answers, and so counts all tasks.
 
 A *place* is an id under which the index files polls: a circle, a private group or the owner. A poll
-can be *replaced* by a new version, such as with other dates. Its id then stands for the current
-version, unless it was closed.
+can be *replaced* by a new version, such as with other dates. The old version's id then stands for
+the current version. But an old version that was closed keeps its own result, and stands for itself.
 """
 
 import heapq
@@ -135,8 +135,8 @@ def _filed(peer: Peer, places: Sequence[str]) -> tuple[dict[MsgId, int], dict[Ms
 def _read_place(place: str, statements: Sequence[Statement]) -> tuple[list[MsgId], list[Statement]]:
     """Return the ids of a place's polls, and the polls whose versions must all be in it too.
 
-    All versions of a poll have the same circle and readers, so these are the polls that are filed
-    here by one of the two.
+    The latter are the polls whose circle, or one of whose readers, is this place. A new version has
+    the same circle and readers, so it is filed here as well.
     """
     polls = (statement for statement in statements if statement.type == POLL)
     own_polls = [

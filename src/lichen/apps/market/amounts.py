@@ -11,11 +11,12 @@ one reading.
 
 Typed digits such as ``1,250`` have two readings, because languages use the point and the comma
 differently. ``numerals.split`` returns both as *numerals*, with the *name*: the words or symbols
-around the number. Two rules choose between the numerals:
+around the number. It also reads fractions such as ``1/3``. Two rules choose between the numerals:
 
-1. A text that Lichen prints in the reader's language means what Lichen meant by it.
-2. A reading with more decimal places than the currency's coin gives way to the other one. The
-   exception is a tenth of a cent in the reader's own notation, which accounts can hold.
+1. If the text is exactly how Lichen displays an amount in the reader's language, it is that amount.
+2. A reading with more decimal places than the currency's coin gives way to the other one, so
+   ``1.250 EUR`` is 1250 euros. But accounts can hold tenths of a cent. So both readings remain if
+   the one in the reader's own notation needs such tenths, as ``3.333 EUR`` does in English.
 
 If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
 ``docs/reference/input.md`` has examples.
@@ -374,7 +375,8 @@ def _plausible_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
     For a currency this applies the second rule of the module. For other units all values remain.
     """
     values = [numeral.value for numeral in numerals]
-    # A doubtful numeral assumes a typing slip, as in "12,5000". The coin cannot settle that.
+    # A doubtful numeral is what the user meant if they mistyped: "12,5000" may be 125,000 with the
+    # comma misplaced. Decimal places cannot show whether they did, so all values remain.
     if not units.is_currency(unit) or any(numeral.is_doubtful for numeral in numerals):
         return values
     coin_places = _coin_places(unit)
@@ -435,7 +437,8 @@ def _measure(name: str, unit: str | None) -> Measure | None:
         return Fraction(1), unit
     if unit in {None, "one"} and thing_in(f"1 {name}", "en"):
         return Fraction(1), "one"
-    # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
+    # A unit of goods may be followed by a thing, which is dropped, as in "2 kg apples". Words after
+    # a time or a price are not dropped, since they can change its meaning, as in "5 EUR off".
     first_word, _, rest = name.partition(" ")
     measure = measure_of(first_word)
     # A rest that begins with "and" continues the amount, so it must not be dropped.

@@ -94,7 +94,8 @@ def _deal_news_and_requests(peer: Peer) -> list[ActivityItem]:
         if case.is_request:
             continue
         scope = scope_of(scopes, case.offer)
-        # A lapse, such as a withdrawn offer or a party who has left, goes before the deal's steps.
+        # If a request has lapsed or a loan has lost its other party, as when the offer is withdrawn
+        # or somebody has left, that is the news instead of the deal's last step.
         latest = lapse_of(peer, case, scope) or news_of(peer, case)
         # A block hides a person, not what becomes of a loan in a circle.
         if latest and (scope or latest.author not in blocks):

@@ -176,6 +176,7 @@ class Member(Source):
         Joining takes a signature, so this is False while the member may sign nothing.
         """
         ask = self.record.ask
+        # ``OF_MEMBER`` has the reasons that keep a hosted member from signing anything at all.
         return ask is not None and ask.state == "admitted" and self.reason() not in OF_MEMBER
 
     @property
@@ -222,7 +223,8 @@ class Member(Source):
     def follow(self) -> None:
         """Start, stop or reopen the peer, as the record and the host's terms say."""
         if self.should_run:
-            # It must not inherit the time zone of a request, or its mark as automatic work.
+            # The task gets an empty context. Otherwise it would inherit the caller's context
+            # variables: a request's time zone, or the flag that marks background work.
             self._loops.start_once("peer", N_("Hosting"), self._run, context=contextvars.Context())
         self._notify()
 
@@ -247,8 +249,9 @@ class Member(Source):
     def note_theft(self) -> None:
         """Note that the key is stolen: sign every browser out, and void the sign-in link.
 
-        Codes, tickets, streams and notifications end with their sessions. The record comes last, so
-        that a host that is killed halfway does this again. Raises ApiError.
+        Ending a session also ends what belongs to it: a code for adding a browser, a ticket for
+        changing to another address, open streams and notifications. The record comes last, so that
+        a host that is killed halfway does this again. Raises ApiError.
         """
         for session in self.sessions.all():
             self.sessions.revoke(session)
@@ -411,7 +414,9 @@ class Member(Source):
         if reason is Reason.AWAITS_HOST:
             name = self._host_name
             return wording.members_wait(hold.question, name, is_affirmed=hold.is_affirmed)
-        # Other members get ``AWAITS_HOST`` first, so this is a steward who must repeat a removal.
+        # While the host's question is open, members get ``AWAITS_HOST``. The one exception is a
+        # steward whose removal of somebody is missing from the restored backup. They may sign that
+        # removal again, and get ``OPEN_QUESTION`` for other messages.
         if reason is Reason.OPEN_QUESTION:
             return wording.steward_repeats(self._host_name)
         texts = wording.MEMBER_REFUSALS.get(reason)
@@ -594,5 +599,6 @@ def _is_in_doubt(service: Service, host: Service) -> bool:
     own_log = service.store.log
     if host.store.log.received(own_id) > own_log.received(own_id):
         return True
-    # A fork also pauses the peer, but confirming the newest message does not settle that.
+    # The gate is also in doubt if the feed has forked. That does not count here: a folder in doubt
+    # makes the member confirm their newest message, which would not end the pause after a fork.
     return not own_log.is_forked(own_id) and service.gate.facts().is_in_doubt

@@ -148,7 +148,8 @@ async def _confirm_replacement(
     (old_id,) = await resolve_people(client, [old], FEED)
     plan = await api.PreviewReplacement(circle, old_id).call(client)
     say = await wording_for(client, plan, plan.circle)
-    # The member's peer still runs on a host's computer, where signing in again loses nothing.
+    # The member's old key is kept by a host whose computer still runs. So they need no new key: a
+    # sign-in link from that host gives them back their identity, with their private chats.
     if plan.running_host is not None:
         offer = wording.sign_in_offer(say.people([plan.old]), say.people([plan.running_host]))
         out.alert(safe_line(WORDS.translate(offer)))

@@ -34,7 +34,12 @@ POSTS_MAX = 20
 
 
 def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
-    """Return what the owner would leave behind. ``left`` has all circles that would be left."""
+    """Return what the owner would leave behind.
+
+    ``left`` has the circles that the owner is about to leave, which differ between leaving and
+    moving away. The present key's promises and questions are taken from these. Those of earlier
+    keys are taken from all ``listed_circles`` of the community.
+    """
     community = peer.circles.community(circle)
     ever_members = {feed for listed in listed_circles(community) for feed in listed.ever_members}
     earlier_keys = own_earlier_keys(peer, [circle]) & ever_members

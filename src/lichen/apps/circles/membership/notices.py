@@ -21,7 +21,7 @@ from lichen.sdk.web import Entry, read_entry
 
 
 class Post(Hidden, frozen=True):
-    """A post with its present text."""
+    """A post with its present text. The base class keeps that out of logs and tracebacks."""
 
     entry: Entry
     edit: Stored | None

@@ -234,7 +234,7 @@ def _describe_repeat(visit: Visit, repeat: keep.Repeat) -> str:
     title = visit.words.gettext("Question") if is_blocked else say.title(poll)
     vote = repeat.answer.vote
     chosen = say.options(poll, sorted({*vote.choices, *vote.maybe})) if vote else ""
-    # A pledge is described by its amount and the step at which it holds.
+    # The option of a pledge is its condition: the text is "AMOUNT · if it reaches STEP".
     if vote and poll.kind.traits.has_steps:
         chosen = " · ".join(
             say.pledge_parts(poll, vote.amount if poll.unit else None, vote.choices)

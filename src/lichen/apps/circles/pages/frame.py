@@ -86,6 +86,8 @@ async def shown_page(
     # The pictures of unknown people who ask to join are neither shown nor fetched.
     unpictured = {applicant.feed for applicant in applicants if applicant.is_request}
     circle = await asyncio.to_thread(_circle_in, visit.peer, data)
+    # With ``is_private``, a name that somebody has given in the owner's circles is preferred to
+    # their public one. It does not say that this page's circle is private.
     faces = await visit.peer.faces(people, unpictured=unpictured, circle=circle, is_private=True)
     if template in _PAGES_OF_KEYS:
         replaced = [feed for feed, face in faces.items() if face.replaced_by]
@@ -133,9 +135,11 @@ async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.
         signed-up       their shifts or slots become free
         overdue-answer  their answer to a poll that is past its deadline stops counting
         undo            they continued the circle as its deputy, which a removal for good undoes
-        undo-left       the steward has left, and would then have to hand the circle over
+        undo-left       with ``undo``: the owner would be the steward again, but has left the
+                        circle, and so would have to hand it over
 
-    ``removal_notes`` adds what concerns their seat in a wider circle.
+    If they represent the circle in a wider one, ``removal_notes`` adds that the removal does not
+    end that: only the wider circle's steward can.
     """
     await folded(peer)
 

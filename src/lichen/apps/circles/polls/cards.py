@@ -152,7 +152,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         question has changed", and the reader asks for the new card.
         """
         shape = [self.poll.id, self.saw, len(self.rows), self.is_hidden]
-        # A late answer to the original wording changes the title without a new correction.
+        # A card shows the corrected wording only while all answers were given to it. So an answer
+        # to the original that arrives late changes the title back, although ``saw`` is the same.
         return digest_of([*shape, "corrected"] if self.poll.seen_correction else shape)
 
     @property
@@ -355,10 +356,15 @@ def _correction(tally: Tally) -> str:
 
 
 def _own_vote(tally: Tally, poll: api.PollSummary, own_id: FeedId) -> Vote | None:
-    """Return the owner's vote; None if it is withdrawn, or is a seat's report of totals.
+    """Return the owner's personal vote; None if they have none that can count.
 
-    It is also None if the closer has promised to omit it, and for a claim to a task ("I'll do it")
-    that has lapsed.
+    That is so in these cases:
+
+    - The owner has not answered, or has withdrawn the answer.
+    - The answer is the totals of their circle, which they report to a wider one as its delegate.
+    - The closer has promised to leave the answer out of the close, so that the owner can answer
+      another copy of the poll instead (see ``copies.py``).
+    - It is a claim to a task ("I'll do it") that has lapsed.
     """
     last_answer = queries.own_answer(tally, own_id)
     if last_answer is None or not last_answer.is_personal or tally.is_omitted(last_answer):

@@ -49,7 +49,7 @@ def missing_in(peer: Peer, repo: Repo, kind: str) -> list[MissingIssue]:
     blocked or hidden people are left out.
     """
     trust = repos.trust_of(peer, repo)
-    maintainers = set(trust.ever)
+    maintainers = set(trust.ever)  # the present and the former ones
     received_nos = [
         int(str(received_no))
         for feed in maintainers
@@ -104,6 +104,8 @@ def _missing_among(
 
     The one that was referred to last comes first.
     """
+    # The ids were selected by person or by issue, so they can be about other repositories.
+    # ``messages_in`` checks only the readers and blocks, and not which repository a message names.
     messages = [
         message
         for message in repos.messages_in(peer, repo, message_ids, trust)

@@ -75,9 +75,9 @@ class Push(msgspec.Struct):
     is_proposal: bool = False
     """The push does not move the refs by itself."""
     is_echo: bool = False
-    """The push only repeats the state after a change of the team.
+    """The owner makes the push with a change of the team, to repeat the work of those who leave.
 
-    It is for git-ssb and Lichen 0.4.0, which do not understand the change.
+    It is for git-ssb and Lichen 0.4.0, which do not understand the change. See ``team/echo.py``.
     """
 
 
@@ -93,7 +93,8 @@ class Basis(msgspec.Struct, frozen=True):
     applied: dict[str, int] = {}
     """Up to which sequence the user has applied each other maintainer's pushes, by id prefix.
 
-    The push replaces no more than this. It is empty if the user is no maintainer.
+    Readers let this push override another maintainer's refs only up to that sequence, since git has
+    not compared it with their later pushes. It is empty if the user is no maintainer.
     """
 
 
@@ -102,7 +103,7 @@ def basis_of(mirror: Mirror, own_id: FeedId, refs: Refs) -> Basis:
     history = mirror.lineage[-1]
     seen = _seen_updates(mirror, own_id)
     tips, needs = _reusable_objects(mirror, own_id, refs, seen)
-    # An update without clocks in this history belongs to an upstream.
+    # ``clocks.seen`` has an entry for each update of this repository, and none for an upstream's.
     local = [update for update in seen if update.key in history.clocks.seen]
     # Link each maintainer's last update directly: a reader may lack the feeds in between.
     last_by_author = {update.author: update for update in local if history.counts_update(update)}
@@ -121,8 +122,9 @@ def _reusable_objects(
     mirror: Mirror, own_id: FeedId, refs: Refs, seen: Sequence[Update]
 ) -> tuple[list[str], list[MsgId]]:
     """Return ``Basis.tips`` and ``Basis.needs`` for a push, chosen from the ``seen`` updates."""
-    # These are or build on pushes that a private circle hides. Older programs cannot get their
-    # objects, so the push packs those again.
+    # A private circle, the group that reads a private repository, hides the later pushes of
+    # somebody whom it has removed for good. Older programs cannot get the objects of these, or of
+    # pushes that build on them. So this push packs those objects again.
     unreadable = {update_id for history in mirror.lineage for update_id in history.unreadable}
     # The position in ``seen`` of each update whose objects the push may leave out.
     positions = {
@@ -172,7 +174,9 @@ def counts_for_all(trust: Trust, push: Signed) -> bool:
 def awaited_claims(mirror: Mirror, own_id: FeedId) -> dict[str, Claim]:
     """Return, by ref, other people's last moves whose objects may still arrive.
 
-    If no pack or message is outstanding, there is nothing to wait for, and the result is empty.
+    ``actions.py`` refuses a push that would displace one of them. If no pack or message is
+    outstanding, the result is empty: a claim whose objects were refused would otherwise block its
+    ref for good.
     """
     history = mirror.lineage[-1]
     last_moves = {
@@ -206,8 +210,8 @@ def _seen_updates(mirror: Mirror, own_id: FeedId) -> list[Update]:
     for history in mirror.lineage:
         unseen_authors: set[FeedId] = set()
         for update in history.updates:
-            # Links count indirectly, and include an author's earlier updates. So whatever comes
-            # after an unseen update is left out too.
+            # A link to an update also stands for all that it links, and for its author's earlier
+            # updates. So whatever comes after an unseen update is left out too.
             is_unseen = update.author in unseen_authors or not unseen_ids.isdisjoint(
                 (update.key, *update.after)
             )

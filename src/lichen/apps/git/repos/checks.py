@@ -4,7 +4,8 @@ A *pack* is git's file of objects. Anybody can publish one, so it may be malform
 as ``.git``, or unpack to billions of files. ``mirror.py`` adds packs with ``add_packs``, and a push
 puts the user's own through the same checks. Before a ref moves, ``refs.py`` checks with
 ``find_complete`` and ``find_listable`` that its object is safe to serve. A *stranger* is somebody
-whose packs are fetched only within an allowance, and checked with tighter limits.
+whose packs are fetched only within an allowance, and checked with tighter limits; ``git/rules.py``
+says who is one.
 
 Packs are joined and indexed outside the repository, so a refused pack leaves nothing behind, many
 small pushes cost one process, and a chain of deltas is stored once.
@@ -45,9 +46,10 @@ class PackGoneError(Exception):
 
 
 async def read_file(peer: Peer, file: File) -> bytes:
-    """Return a decrypted pack, index or file of stand-ins; empty if its key is wrong.
+    """Return the decrypted content of a file that a push names; empty if its key is wrong.
 
-    Raises ``PackGoneError``.
+    That is a pack, a pack's index, or a description of former maintainers' pushes
+    (``stand_ins.py``). Raises ``PackGoneError``.
     """
     data = await peer.blobs.read(file.link)
     if data is None:

@@ -96,6 +96,7 @@ def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
             essential[message.author].extend_to(message.sequence)
         for feed, last in trust.owners.items():
             essential[feed].extend_to(last)
+        # ``counted`` are the present maintainers, including the owner.
         staying = {peer.id, *trust.counted}
         for feed, last in history.known_lengths.items():
             (essential if feed in trust.counted else replaceable)[feed].extend_to(last)
@@ -114,8 +115,8 @@ def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
 async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
     """Ask the connected peers whether they have a copy, and record the answers.
 
-    A peer that is asked for a blob fetches it, if it stores our feed. Peers whose feeds this one
-    does not replicate are not asked. Raises ApiError.
+    Asking has a side effect: a peer that stores the user's feed starts to fetch the blobs that it
+    lacks. Peers whose feeds this one does not replicate are not asked. Raises ApiError.
     """
     parts = _parts_of(peer, mirror)
     own_part = parts.essential.pop(peer.id, _Part())
@@ -179,7 +180,8 @@ async def _withheld_from_strangers(
     """Return, for each table, the people whose blobs a mirror does not give to strangers.
 
     A friend's peer that passes none of the blobs on to strangers is no mirror, and counts as a copy
-    for its own friends. But a block stops a mirror from passing them on, perhaps all of them.
+    for its own friends. But a mirror may also pass on none, because their author blocks it. So the
+    blobs of somebody who publicly blocks the neighbour count as withheld even then.
     """
     blobs = _blobs_in(part for table in tables for feed, part in table.items() if feed != neighbour)
     offered = await peer.replication.offered_by(neighbour, blobs)

@@ -230,6 +230,7 @@ class Updater:
                 if mirror.fetch.is_kept and has_new_packs(peer, mirror)
             ]
         else:
+            # Wait until the newest messages are indexed, since ``kept`` reads the indexes.
             await queries.folded(peer)
             repos = await asyncio.to_thread(self.kept)
             self._last_state = state

@@ -65,7 +65,8 @@ async def change_team(
     """
     # No push of this peer may come between the preview and the list.
     async with peer.lock("git.writing"), push_lock(peer, repo):
-        # The list and its description must take account of all messages that are stored.
+        # The list and its description must take account of all messages that are stored. So wait
+        # until these are *folded* into the indexes of issues, releases and repositories.
         await issues.folded(peer)
         await releases_folded(peer, repo)
         await wait_until_indexed(peer, repo)
@@ -113,7 +114,9 @@ async def hand_over(
         raise ApiError("usage", N_("Give the id of somebody else."))
     # This can refuse a key whose holder has moved to a new identity.
     await check_newcomers(peer.id, [heir])
-    if not (anyway and repo.group):  # a circle can admit the owner's new identity later
+    # ``anyway`` skips this check for a circle's repository, since the circle can admit the heir
+    # later. An owner who moves to a new identity needs that: the heir is their own new key.
+    if not (anyway and repo.group):
         await asyncio.to_thread(_check_readers, peer, repo, [heir])
     if not anyway and (doubt := await asyncio.to_thread(_doubt_about_heir, peer, heir)):
         hint = N_("Nobody could change the maintainers any more. If you are sure, add --anyway.")
@@ -166,6 +169,7 @@ def _plan(peer: Peer, repo: Repo, change: Change) -> tuple[MaintainerList | None
     if peer.id in change.cancel or (peer.id in change.remove and not change.owner):
         hint = N_("Hand the repository over first. If your key was stolen, fork it.")
         raise ApiError("refused", N_("The owner cannot be removed."), hint)
+    # ``named`` are the maintainers other than the owner, whereas ``people`` includes the owner.
     if strangers := [feed for feed in change.cancel if feed not in (*team.named, *team.former)]:
         who = queries.name_people(peer, *strangers)
         raise ApiError("refused", N_("No push of {who} counts.", who=who))
@@ -201,7 +205,8 @@ def _next_own_list(
 def _check_readers(peer: Peer, repo: Repo, people: Iterable[FeedId]) -> None:
     """Refuse people whose messages could not be part of a private repository, for lack of its key.
 
-    That includes a host, who has the key only on behalf of somebody else.
+    Somebody who hosts a reader's peer on their computer is refused too. They can get at the key
+    through that reader, but their own identity has none.
     """
     for feed in people:
         if not can_write(peer, repo, feed):
@@ -237,8 +242,11 @@ def _older_peer_warnings(effects: Effects) -> list[Phrase]:
                 "than 0.4.0. Peers with 0.4.0 keep to the founder's last list until they update."
             )
         ]
-    # With a threshold the echo repeats no refs. A new period means a new threshold from now on.
+    # Where several maintainers must agree, the owner's push is only a proposal, so the echo cannot
+    # repeat the refs of somebody who leaves.
     has_left = new.threshold > 1 and any(feed in new.former for feed in effects.leavers)
+    # ``periods`` has the earlier thresholds that still apply to the pushes of their time. It gains
+    # one if the threshold changes only from now on, which Lichen 0.4.0 does not know.
     if has_left or (new.periods and new.periods != old.periods):
         return [N_("Peers with Lichen 0.4.0 may show older branches until they update.")]
     return []

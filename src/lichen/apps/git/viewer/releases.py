@@ -89,6 +89,7 @@ def releases_of(peer: Peer, mirror: Mirror, skip: int, limit: int) -> list[Relea
     counting = filter(trust.counts, messages_in(peer, repo, message_ids, trust))
     for message in sorted(counting, key=lambda message: -message.shown_ms):
         tag = text_in(message.content, "tag")
+        # Other programs can write these messages too, so the tag and the commit may be malformed.
         if is_ref_name(TAGS + tag) and is_sha(message.content.get("commit")):
             latest_by_tag.setdefault(tag, message)
     return [

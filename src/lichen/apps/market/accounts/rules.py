@@ -62,7 +62,11 @@ class Account(Struct, frozen=True, rename="camel"):
     circle: MsgId | None = None
     """The private circle whose current members may take part."""
     lacks_minutes: bool = False
-    """No minutes here show that its author opened it for ``circle``, so nobody may take part."""
+    """The minutes of ``circle`` are not here, or fail to show that the account belongs to it.
+
+    It belongs there if it is in the circle's group, and its author is or was a member. Until that
+    is known, nobody may take part.
+    """
     is_request: bool = False
     """An unknown person proposes it, and the owner has neither answered nor written to them."""
     carried: dict[FeedId, FeedId] = {}
@@ -153,7 +157,10 @@ class Account(Struct, frozen=True, rename="camel"):
 
     @property
     def present(self) -> list[FeedId]:
-        """Return the people between whom no entry has a hindrance."""
+        """Return those of ``people`` who can read the owner's new entries.
+
+        An entry between two of them has no ``hindrance``.
+        """
         return [*filter(self.can_ask, self.people)]
 
     def has(self, feed: FeedId) -> bool:
@@ -306,7 +313,7 @@ class ReplacedCreditor(Struct, frozen=True, rename="camel"):
     old: FeedId
     new: FeedId
     old_name: str
-    """What the old key is called apart from the replacement. It may be empty."""
+    """The old key's own name, although the circle shows it under the new key's. It may be empty."""
     new_name: str
     state: CreditState
     """``carried`` into a newer key's balance; ``waiting`` for ``new`` to agree to the account; or
@@ -427,7 +434,7 @@ def added_up(
 
 
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
-    """Return the highest limit that all who take part agree to; None for fewer than two."""
+    """Return the lowest limit of those who take part; None if they are fewer than two."""
     stated = [limit for limit in limits if limit is not None]
     return min(stated) if len(stated) > 1 else None
 

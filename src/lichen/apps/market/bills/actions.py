@@ -107,6 +107,7 @@ async def _enter(peer: Peer, plan: Plan) -> dict[FeedId, MsgId]:
     An owner who does not take part in the account yet agrees to it in the same transaction.
     """
     account, joining = actions.with_owner_joined(peer, plan.account, plan.account.lowest_limit)
+    # The ids of all who share the bill would not fit into each share, so it has a hash of them.
     bill = content.encode_bill(
         plan.terms.id, plan.terms.total, plan.terms.shares, plan.people_digest
     )

@@ -135,6 +135,8 @@ def warning_of(deal: Deal, offer: Offer, *, is_forked: bool = False) -> str:
     # A part of a stock needs no mark, and another deal may rightly have one for the last part.
     if not _ties_up(deal, offer) or not (is_marked or left_of(offer, [deal]) <= 0):
         return ""
+    # The deal is completed, since a cancelled one ties nothing up. It gets no warning for a missing
+    # mark, and "twice" only if the offer has both its mark and another.
     if deal.is_over:
         return "twice" if has_other_marks and is_marked else ""
     if has_other_marks:
@@ -181,6 +183,8 @@ def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
         is_outgoing = event.provider == offer.author
         source, target = (offer.id, part_id) if is_outgoing else (part_id, offer.id)
         with_resources = replace(event, quantity=share, resource=source, to_resource=target)
+        # ``reduce`` applies an event after those in its ``after``, and otherwise in the order of
+        # the ids. Naming the previous event keeps the order of the feed.
         events.append(replace(with_resources, after=(events[-1].id,)))
     return reduce(events)
 

@@ -39,11 +39,15 @@ WHERE key IN (SELECT value FROM json_each(?))
 """
 _CIRCLE_AND_CONTENT = "SELECT group_id, circle, content FROM market_expenses WHERE key = ?"
 _USED_CIRCLES = "SELECT group_id, circle FROM market_expense_circles WHERE group_id > ''"
-"""The circles that any message names. The condition is true for all, and avoids a table scan."""
+"""The circles that any message names.
+
+The condition is true for every row. It makes SQLite plan a search by the primary key instead of a
+scan of the table, which ``tests/apps/test_plans.py`` forbids.
+"""
 
 
 class Book(Hidden, frozen=True):
-    """The expenses that some circles share."""
+    """The expenses that some circles share. The base class keeps them out of logs."""
 
     circles: tuple[Circle, ...]
     """The original circle first, and then its deputies' continuations."""
@@ -51,7 +55,7 @@ class Book(Hidden, frozen=True):
     """The circle that the owner's messages and links name. Its ``readers`` is the group's id."""
     ledger: Ledger
     owner: FeedId
-    """The owner's id or, if the steward has replaced that key, the id of its successor."""
+    """The owner's id, or their newer one if the circle has admitted a new key in its place."""
 
     @property
     def id(self) -> MsgId:
@@ -182,9 +186,11 @@ def read_book(peer: Peer, circle: Circle) -> Book:
 
 
 def silenced_messages(peer: Peer, book: Book) -> list[Message]:
-    """Return the messages that a removal for good has taken out of a book, without their notes.
+    """Return the messages of a book that are silenced, and so do not count.
 
-    Activity needs them to say how the removal has changed the owner's balance.
+    Their author wrote them after being removed for good, which shuts a member out of the group. The
+    view stores them without their notes. Activity needs them to say how the removal has changed the
+    owner's balance.
     """
     return _read_messages(peer, _stored_keys(peer, book, is_silenced=True))
 

@@ -406,7 +406,7 @@ def _with_outcome(
             unit: {person: value_of(owed, unit) for person, owed in ledger.balances(unit).items()}
             for unit in ledger.units
         },
-        awaited=ledger.awaited,
+        awaited=ledger.awaited,  # who must update Lichen before all shares count
     )
 
 

@@ -7,14 +7,15 @@ has used an offer up, which makes it *promised*.
 
 An offer is public, or encrypted to the ``group`` of a private circle, which a ``Scope`` stands for.
 In a circle, an edit is a new *version* that names the ``first``. All versions share one *card* in
-the chat, and deleting that deletes them all. ``view.py`` describes the tables.
+the chat, and deleting that deletes them all. The *steward*, the member who runs the circle, can
+hide a card. ``view.py`` describes the tables.
 
 An offer and a need match if they share a kind (category) or a word of their titles, their areas
 share a word or one has none, and there is a time at which both are valid. They must have the same
 readers and different authors.
 
-The offers of circles are left out where private.db cannot be read: for a public token, in a locked
-data folder, and during a rebuild.
+The offers of circles are left out where private.db cannot be read: in a locked data folder, during
+a rebuild, and for a *public token*, an API key that may read only public data.
 """
 
 import asyncio
@@ -206,7 +207,8 @@ def earlier_offers(peer: Peer, now_ms: float) -> list[Offer]:
             for row in read_both(peer, _BY_AUTHOR, key, sys.maxsize)
         ]
         rows.sort(key=itemgetter(1), reverse=True)
-        # Two continuations of one circle both have its offers, which are made again in the first.
+        # A circle can be carried on as a new one, and the owner may be in two such continuations.
+        # Both have the old circle's offers, so take each offer only for the first that has it.
         offers = [offer for offer in _read_in_order(peer, rows) if scope_of(scopes, offer) is scope]
         seen_titles = {offer.title for offer in offers if offer.author == peer.id}
         for offer in offers:
@@ -254,6 +256,7 @@ def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
 
 def _without_unlisted(peer: Peer, offers: Iterable[Offer]) -> Iterator[Offer]:
     """Yield the public offers, and those that a circle of the owner lists."""
+    # The owner's circles are read once, and not at all if every offer is public.
     scopes = None
     for offer in offers:
         if offer.group and scopes is None:
@@ -368,6 +371,8 @@ def list_offers(
     before = previous.received_no if previous else sys.maxsize
     is_own = wanted.list == "own"
     offers = own_offers(peer, before) if is_own else current_offers(peer, now_ms, before, scope)
+    # ``own_offers`` ignores the scope. ``has`` accepts any offer that was made to the circle,
+    # whereas ``lists`` would drop those that are edited or hidden, or whose author has left.
     if scope:
         offers = filter(scope.has, offers)
     return list(islice(filter(wanted.admits, offers), limit))

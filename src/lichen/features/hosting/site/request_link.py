@@ -121,14 +121,16 @@ async def claim_request(visit: SiteVisit) -> Answer:
 def _move_request(visit: SiteVisit, request: _LinkedRequest, cookie: str) -> None:
     """Make a cookie the member's only session, and sign this browser in with it. Raises ApiError.
 
-    A session that began with a link or a code sees no recovery words for some days. The new session
-    has the sign-in method (``way``) and the age of the link's maker, so a move neither begins nor
-    ends that delay.
+    The member's recovery words, their secret key, are withheld for some days from a session that
+    began with the host's sign-in link, or with a code from another browser. The new session has the
+    sign-in method (``way``) and the age of the session that made the request's link, so a move
+    neither begins nor ends that delay.
     """
     member, link, browser = request
-    # A session on the Wi-Fi may be carried to the public address once, if it is older than that
-    # address. If the maker was carried already, its successor counts as new, or it could go there
-    # again.
+    # A session at the host's Wi-Fi address can be *carried*: exchanged for one at the public
+    # address (``tickets.py``). A cookie can be stolen on the Wi-Fi, so that works only once, and
+    # only for a session that is older than the public address. If the link's maker was carried
+    # already, the new session must count as new, or it could be carried a second time.
     since_s = None if link.session in member.record.carried else browser.paired_at
     session = begin_session(member, cookie, visit.browser_name, since_s)
     former_sessions = [device for device in member.sessions.all() if device.id != session.device.id]

@@ -5,8 +5,8 @@ host is lost, a *standby* takes over. If that is the deputy, they *continue* the
 one. Members join again with new keys, and the steward *replaces* each old key with the new one.
 
 Two things still lead to the past. If the old host returns, its members have to be sent to their new
-site (``find_replacement``). And printed posters, the links for asking to join, name a link of the
-standby for the old circle (``continued_secret``).
+site (``find_replacement``). And a printed poster has, besides the host's link for asking to join, a
+second link to the standby's site, whose secret is still for the old circle (``continued_secret``).
 
 A ``Community`` is a circle together with its continuations.
 """
@@ -36,8 +36,10 @@ class Replacement(NamedTuple):
 def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
     """Return where somebody goes on whose key a steward has replaced; None if nobody has.
 
-    Any member can found a successor of a circle and claim a replacement there. So only a deputy's
-    continuation counts, or a circle that the person has joined.
+    Any member can found a successor of a circle and claim a replacement there, which must not
+    count. So only the circles that the person has founded or asked to join are searched
+    (``circles.of``). The ``community`` of each adds its deputies' continuations, but no later
+    circle by an ordinary member.
     """
     for circle in reversed(circles.of(feed)):
         community = circles.community(circle)
@@ -80,6 +82,8 @@ def continued_secret(
             if continuation.continues and continuation.founder == own_id
             else None
         )
+        # ``posters`` includes the replaced ones, so more than one means that the first was
+        # replaced.
         if (
             predecessor is None
             or own_id not in predecessor.host_offers

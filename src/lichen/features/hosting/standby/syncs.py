@@ -91,6 +91,7 @@ class StandbySyncs:
         The setting is written only if it is off by more than ``unsaved_s_max``.
         """
         service = self._service
+        # ``held_by`` is the last sequence of the host's own feed that the peer has confirmed.
         is_current = service.shell.copies.held_by(peer) >= service.store.log.received(self._own_id)
         # Fellows are the members of the host's circles. Any other peer is ruled out without a
         # query.
