@@ -18,10 +18,16 @@ const OWN_LOCK_MS = 5000; // so does the page before this one, on a busy machine
 const PREFIX = "draft ";
 const DRAFT_BYTES_MAX = 65536;
 
-const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [type=checkbox], [type=radio], [data-describes], .files-list *)"));
+const wordsOf = (form) =>
+  [...form.elements].filter((field) =>
+    field.matches(
+      "textarea, input:not([type=hidden], [type=file], [type=checkbox], [type=radio], [data-describes], .files-list *)",
+    ),
+  );
 const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
 const isTouched = (form) => wordsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
-const isInUse = (form) => isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
+const isInUse = (form) =>
+  isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
 const purposeOf = (place) => place.split(" ")[0];
 const keyOf = (form) => `${PREFIX}${form.dataset.keep} ${form.elements.draft.value}`;
 const pathOf = (form) => form.dataset.drafts ?? "/draft";
@@ -96,7 +102,8 @@ function replace(form, renewed) {
   form.replaceWith(document.adoptNode(renewed));
   tellRenewed(renewed);
   const isAlike = ({ name, type }) => name === old?.name && type === old.type;
-  const field = [...renewed.elements].find((each) => isAlike(each) && each.value === old.value) ?? wordsOf(renewed).find(isAlike);
+  const field =
+    [...renewed.elements].find((each) => isAlike(each) && each.value === old.value) ?? wordsOf(renewed).find(isAlike);
   field?.focus({ preventScroll: true });
   if (!Number.isInteger(field?.selectionStart)) return;
   if (field.value === old.value) field.setSelectionRange(old.selectionStart, old.selectionEnd);
@@ -138,7 +145,9 @@ function isOfThisTab(place) {
 }
 
 function moveAway(form) {
-  const word = [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  const word = [...crypto.getRandomValues(new Uint8Array(8))]
+    .map((byte) => byte.toString(16).padStart(2, "0"))
+    .join("");
   form.elements.draft.value = `${purposeOf(form.elements.draft.value)} ${word}`;
   isOfThisTab(form.elements.draft.value);
   take(form.elements.draft.value);
@@ -207,7 +216,8 @@ function keep(form) {
       kept = text;
       forget(key, stored);
     }
-    const why = response?.status === 401 ? "out" : response && new Blob([text]).size > DRAFT_BYTES_MAX ? "long" : "here";
+    const why =
+      response?.status === 401 ? "out" : response && new Blob([text]).size > DRAFT_BYTES_MAX ? "long" : "here";
     if (state) state.textContent = isKept ? state.dataset.kept : isHere ? state.dataset[why] : state.dataset.lost;
     return isKept;
   }

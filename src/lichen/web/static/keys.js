@@ -27,7 +27,9 @@ function move(step) {
     const { top, bottom } = item.getBoundingClientRect();
     return bottom > edge && top < innerHeight;
   });
-  const next = inSight.includes(current()) ? items[items.indexOf(current()) + step] : (inSight[0] ?? items.at(step > 0 ? 0 : -1));
+  const next = inSight.includes(current())
+    ? items[items.indexOf(current()) + step]
+    : (inSight[0] ?? items.at(step > 0 ? 0 : -1));
   if (!next) return step > 0 && document.querySelector("main [rel=next]")?.focus();
   next.tabIndex = -1;
   next.focus({ preventScroll: true });

@@ -236,8 +236,7 @@ function say(element, answer) {
 
 // An element is in use if it has the focus or contains an edited field.
 const isInUse = (element) =>
-  element.contains(document.activeElement) ||
-  [...element.querySelectorAll("input, textarea")].some(isEdited);
+  element.contains(document.activeElement) || [...element.querySelectorAll("input, textarea")].some(isEdited);
 
 const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();

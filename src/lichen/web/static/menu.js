@@ -40,7 +40,10 @@ function position() {
   const { left, right, bottom } = opener.getBoundingClientRect();
   const { offsetWidth, offsetHeight } = dialog;
   const within = (wanted, most) => `${Math.max(8, Math.min(wanted, most - 8))}px`;
-  dialog.style.setProperty("--x", within(document.dir === "rtl" ? innerWidth - right : left, innerWidth - offsetWidth - 16));
+  dialog.style.setProperty(
+    "--x",
+    within(document.dir === "rtl" ? innerWidth - right : left, innerWidth - offsetWidth - 16),
+  );
   dialog.style.setProperty("--y", within(bottom, innerHeight - offsetHeight));
 }
 
@@ -83,7 +86,11 @@ dialog.addEventListener("submit", async (event) => {
 dialog.addEventListener("click", ({ target }) => {
   const copied = target.closest("summary[data-copies]")?.dataset;
   // If the browser refuses, the entry has opened and shows the link.
-  if (copied) navigator.clipboard?.writeText(copied.copies).then(() => finish(copied.done), () => null);
+  if (copied)
+    navigator.clipboard?.writeText(copied.copies).then(
+      () => finish(copied.done),
+      () => null,
+    );
   else if (target === dialog || target.closest("a")) dialog.close();
 });
 dialog.addEventListener("keydown", (event) => {

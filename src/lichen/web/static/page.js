@@ -13,7 +13,9 @@ document.addEventListener("keydown", (event) => {
   const isChord = event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.isComposing;
   if (!isChord || event.defaultPrevented || !form?.querySelector("textarea")) return;
   event.preventDefault();
-  const buttons = [...form.elements].filter((each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"));
+  const buttons = [...form.elements].filter(
+    (each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"),
+  );
   if (!event.repeat) buttons.find((each) => each.matches(".do") || buttons.length === 1)?.click();
 });
 

@@ -8,5 +8,7 @@ for (const box of document.querySelectorAll("[data-shared]")) {
   copy.hidden = !navigator.clipboard;
   // As text: browsers refuse an ssb: URL, and may add the page's title to any other.
   share.addEventListener("click", () => navigator.share({ text }).catch(select));
-  copy.addEventListener("click", () => navigator.clipboard.writeText(text).then(() => (copy.textContent = copy.dataset.copied), select));
+  copy.addEventListener("click", () =>
+    navigator.clipboard.writeText(text).then(() => (copy.textContent = copy.dataset.copied), select),
+  );
 }

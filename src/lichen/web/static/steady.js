@@ -12,7 +12,11 @@ const topOf = (element) => element.getBoundingClientRect().top;
 let last = null;
 
 for (const name of ["pointermove", "pointerdown", "keydown", "focusin"]) {
-  addEventListener(name, ({ target, timeStamp }) => (last = { element: target.closest?.("[data-steady]"), timeStamp }), { passive: true });
+  addEventListener(
+    name,
+    ({ target, timeStamp }) => (last = { element: target.closest?.("[data-steady]"), timeStamp }),
+    { passive: true },
+  );
 }
 
 // Returns the element that was just touched or pointed at, or null.
@@ -33,5 +37,6 @@ export function keepSteady(change, scroller = document.scrollingElement) {
 
 addEventListener("click", (event) => {
   const isByPointer = event.detail > 0;
-  if (isByPointer && event.timeStamp - movedAt.get(event.target.closest("[data-steady]")) < REACTION_MS) event.preventDefault();
+  if (isByPointer && event.timeStamp - movedAt.get(event.target.closest("[data-steady]")) < REACTION_MS)
+    event.preventDefault();
 });

@@ -43,10 +43,15 @@ function build() {
     if (step && !altKey) turn(step);
   });
   // With two fingers, or after zooming in, a move is not a swipe.
-  made.addEventListener("touchstart", ({ touches }) => (touch = touches.length === 1 && visualViewport.scale < 1.05 ? touches[0] : null), { passive: true });
+  made.addEventListener(
+    "touchstart",
+    ({ touches }) => (touch = touches.length === 1 && visualViewport.scale < 1.05 ? touches[0] : null),
+    { passive: true },
+  );
   made.addEventListener("touchend", ({ changedTouches: [end] }) => {
     const across = touch ? touch.clientX - end.clientX : 0;
-    if (Math.abs(across) > SWIPE_PX && Math.abs(across) > Math.abs(touch.clientY - end.clientY)) turn(Math.sign(across));
+    if (Math.abs(across) > SWIPE_PX && Math.abs(across) > Math.abs(touch.clientY - end.clientY))
+      turn(Math.sign(across));
   });
   made.addEventListener("close", () => {
     made.remove();

@@ -18,7 +18,8 @@ function record() {
 
 function state() {
   // Phones show notifications only through a service worker; see push.js.
-  if (!("Notification" in window && navigator.locks) || /Android|iPhone|iPad/.test(navigator.userAgent)) return "unable";
+  if (!("Notification" in window && navigator.locks) || /Android|iPhone|iPad/.test(navigator.userAgent))
+    return "unable";
   if (Notification.permission === "denied") return "denied";
   return Notification.permission === "granted" && record() ? "on" : "off";
 }
@@ -50,7 +51,8 @@ function notify({ title, body, path }) {
 }
 
 async function askInTurn() {
-  if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask()).catch(() => null);
+  if (state() === "on")
+    await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask()).catch(() => null);
 }
 
 document.getElementById("notify")?.addEventListener("click", async () => {

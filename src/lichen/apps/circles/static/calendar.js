@@ -16,7 +16,12 @@ function monthsLater(day, months) {
 
 // Returns a function that writes a day or milliseconds, with the calendar and digits of the peer.
 export function formatter(locale, parts) {
-  const format = new Intl.DateTimeFormat(locale, { ...parts, timeZone: "UTC", calendar: "gregory", numberingSystem: "latn" });
+  const format = new Intl.DateTimeFormat(locale, {
+    ...parts,
+    timeZone: "UTC",
+    calendar: "gregory",
+    numberingSystem: "latn",
+  });
   return (when) => format.format(new Date(when));
 }
 
@@ -34,8 +39,12 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
 
   function drawHead() {
     const [narrow, long] = ["narrow", "long"].map((weekday) => formatter(locale, { weekday }));
-    const cell = (day) => Object.assign(document.createElement("th"), { scope: "col", abbr: long(day), textContent: narrow(day) });
-    table.createTHead().insertRow().append(...weekOf(today).map(cell));
+    const cell = (day) =>
+      Object.assign(document.createElement("th"), { scope: "col", abbr: long(day), textContent: narrow(day) });
+    table
+      .createTHead()
+      .insertRow()
+      .append(...weekOf(today).map(cell));
   }
 
   function dayButton(day) {

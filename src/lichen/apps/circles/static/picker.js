@@ -31,7 +31,8 @@ let lastEdited = ""; // the day whose times are offered for all
 
 const minutesOf = (clock) => 60 * clock.slice(0, 2) + Number(clock.slice(3));
 const clockAt = (minutes) => new Date(minutes * 60_000).toISOString().slice(11, 16);
-const clocks = (first, last) => Array.from({ length: (last - first) / STEP_MIN + 1 }, (_, step) => clockAt(first + step * STEP_MIN));
+const clocks = (first, last) =>
+  Array.from({ length: (last - first) / STEP_MIN + 1 }, (_, step) => clockAt(first + step * STEP_MIN));
 const datesOn = (day) => dates.filter((each) => each.day === day);
 const pickedDays = () => [...new Set(dates.map((each) => each.day))].sort();
 const isOffered = (day) => oldDates.some((each) => each.day === day);
@@ -88,7 +89,12 @@ const neededNow = () => (people?.validity.valid ? people.value : "");
 const wholeDay = (day) => ({ day, start: "", end: "", needed: neededNow() });
 
 function haveSameTimes() {
-  const timesOn = (day) => String(datesOn(day).map((each) => each.start + each.end).sort());
+  const timesOn = (day) =>
+    String(
+      datesOn(day)
+        .map((each) => each.start + each.end)
+        .sort(),
+    );
   return new Set(pickedDays().map(timesOn)).size === 1;
 }
 
@@ -163,7 +169,11 @@ function dayRow(day) {
   row.setAttribute("aria-label", shortDate(day));
   row.querySelector("b").textContent = shortDate(day);
   row.querySelector("[data-add]").addEventListener("click", () => addTime(day));
-  row.append(...datesOn(day).filter((each) => each.start).map(timeRow));
+  row.append(
+    ...datesOn(day)
+      .filter((each) => each.start)
+      .map(timeRow),
+  );
   return row;
 }
 
@@ -172,7 +182,12 @@ function offerSameTimes() {
   const model = [...datesOn(lastEdited), ...dates].find((each) => each.start)?.day;
   if (!model || haveSameTimes()) return;
   const button = rowOf(model).appendChild(part(".picker-same"));
-  button.addEventListener("click", () => change(pickedDays().flatMap((day) => copied(model, day)), model));
+  button.addEventListener("click", () =>
+    change(
+      pickedDays().flatMap((day) => copied(model, day)),
+      model,
+    ),
+  );
 }
 
 function draw() {

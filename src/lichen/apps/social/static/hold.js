@@ -6,7 +6,9 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // Returns the current state; null while the post is pending, or if the peer does not answer.
 async function outcome(form) {
-  const html = await fetch(`${form.action}?stay`, { cache: "no-store" }).then((response) => response.text()).catch(() => "");
+  const html = await fetch(`${form.action}?stay`, { cache: "no-store" })
+    .then((response) => response.text())
+    .catch(() => "");
   if (!html) return null;
   const state = new DOMParser().parseFromString(html, "text/html").querySelector("[data-hold]");
   return state?.dataset.hold === "waiting" ? null : (state ?? ""); // nothing, once the session has ended

@@ -32,7 +32,7 @@ async function search(q) {
 field.addEventListener("input", async () => {
   if (isAsking) return;
   isAsking = true;
-  for (let asked = null; asked !== field.value; ) await search((asked = field.value));
+  for (let asked = null; asked !== field.value;) await search((asked = field.value));
   isAsking = false;
 });
 

@@ -5,7 +5,8 @@
 // complete as it is, like ":-p". Only Tab, which neither sends nor breaks a line, takes the first emoji.
 // Only the word at the caret goes to the peer, in the body of a request.
 
-const WORD = /(?:^|[^\w/\\@#:&=[`])(@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
+const WORD =
+  /(?:^|[^\w/\\@#:&=[`])(@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
 const LOOKED_BACK = 130;
 
 const make = (tag, members) => Object.assign(document.createElement(tag), members);
@@ -45,7 +46,9 @@ async function ask(text) {
   field = text;
   isAwaited = false;
   choose(-1);
-  const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(({ pathname }) => pathname.split("/people/")[1]?.split("/")[0]);
+  const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(
+    ({ pathname }) => pathname.split("/people/")[1]?.split("/")[0],
+  );
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
   if (field.closest(".chat")) body.set("chat", location.pathname);
   const found = await fetch("/suggest", { method: "POST", body, signal })
@@ -67,7 +70,12 @@ function show(found) {
   list.style.insetBlockStart = `${belowCaret()}px`;
   field.after(list);
   field.setAttribute("aria-controls", list.id);
-  choose(Math.max(found.findIndex(({ text }) => text === before), isName(wordIn(field)) ? 0 : -1));
+  choose(
+    Math.max(
+      found.findIndex(({ text }) => text === before),
+      isName(wordIn(field)) ? 0 : -1,
+    ),
+  );
   list.firstChild.scrollIntoView({ block: "nearest" });
   const told = voice.dataset.offers.replace("{n}", found.length);
   if (voice.textContent !== told) voice.textContent = told;
@@ -85,7 +93,16 @@ function optionOf({ label, hint, image }, number) {
 function belowCaret() {
   const copy = make("div", { textContent: field.value.slice(0, field.selectionStart) });
   const { fontFamily, fontSize, lineHeight, padding } = getComputedStyle(field);
-  Object.assign(copy.style, { fontFamily, fontSize, lineHeight, padding, position: "absolute", whiteSpace: "pre-wrap", overflowWrap: "break-word", inlineSize: `${field.clientWidth}px` });
+  Object.assign(copy.style, {
+    fontFamily,
+    fontSize,
+    lineHeight,
+    padding,
+    position: "absolute",
+    whiteSpace: "pre-wrap",
+    overflowWrap: "break-word",
+    inlineSize: `${field.clientWidth}px`,
+  });
   field.after(copy);
   const height = copy.offsetHeight;
   copy.remove();
@@ -128,7 +145,10 @@ function press(event) {
 }
 
 list.addEventListener("mousedown", (event) => event.preventDefault()); // the text keeps the focus
-document.addEventListener("focusin", ({ target }) => voiceOf(target) && target.setAttribute("aria-autocomplete", "list"));
+document.addEventListener(
+  "focusin",
+  ({ target }) => voiceOf(target) && target.setAttribute("aria-autocomplete", "list"),
+);
 document.addEventListener("input", ({ target }) => voiceOf(target) && target === document.activeElement && ask(target));
 document.addEventListener("keydown", press);
 document.addEventListener("focusout", close);
