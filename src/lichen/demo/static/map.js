@@ -1,5 +1,5 @@
-// Keeps the map up to date, and sends its forms without leaving the page. Without this module, each
-// button loads the page again.
+// Keeps the demo's map (#tour in map.html) up to date, and sends its forms without leaving the page. Without
+// this module, each button loads the page again.
 
 import { formData } from "../compat.js";
 import { ask, probe } from "../reach.js";
@@ -9,22 +9,24 @@ let isLoading = false;
 let isStale = false;
 
 // Changes nodes in place, so that the focus, typed text and a click that has begun are not lost.
-function update(node, wanted) {
-  if (node.isEqualNode(wanted)) return;
-  if (!(node instanceof Element) || node.nodeName !== wanted.nodeName) return node.replaceWith(wanted);
-  for (const name of node.getAttributeNames()) if (!wanted.hasAttribute(name)) node.removeAttribute(name);
-  for (const { name, value } of wanted.attributes) {
+function update(node, renewed) {
+  if (node.isEqualNode(renewed)) return;
+  if (!(node instanceof Element) || node.nodeName !== renewed.nodeName) return node.replaceWith(renewed);
+  for (const name of node.getAttributeNames()) if (!renewed.hasAttribute(name)) node.removeAttribute(name);
+  for (const { name, value } of renewed.attributes) {
     if (node.getAttribute(name) !== value) node.setAttribute(name, value);
   }
-  const children = [...wanted.childNodes];
+  const children = [...renewed.childNodes];
   while (node.childNodes.length > children.length) node.lastChild.remove();
-  children.forEach((child, at) => (node.childNodes[at] ? update(node.childNodes[at], child) : node.append(child)));
+  children.forEach((child, index) =>
+    node.childNodes[index] ? update(node.childNodes[index], child) : node.append(child),
+  );
 }
 
 function show(html) {
-  const wanted = new DOMParser().parseFromString(html, "text/html").getElementById(tour.id);
+  const renewed = new DOMParser().parseFromString(html, "text/html").getElementById(tour.id);
   const focused = document.activeElement;
-  if (wanted) update(tour, wanted);
+  if (renewed) update(tour, renewed);
   if (!focused.isConnected) document.getElementById("play").focus({ preventScroll: true });
 }
 

@@ -1,5 +1,8 @@
 // The chat of web/chat.html, and the actions on its messages. Without this module every form of it
 // loads the page again.
+//
+// chat_lines.js keeps the messages up to date, chat_composer.js and chat_drafts.js handle what is typed, and
+// chat_outbox.js shows what is not sent yet.
 
 import { enqueue, hasDrafts, quote } from "./chat_composer.js";
 import { inTurn, list, mayGrow, refresh, revealed } from "./chat_lines.js";
@@ -10,6 +13,8 @@ import { closePopup } from "./popups.js";
 
 const FOUND_MS = 2000;
 
+// Handles the links that jump to a quoted message, begin a reply, reveal a hidden message, or load earlier
+// ones.
 list.addEventListener("click", (event) => {
   const link = event.target.closest("a");
   const quoted = link?.dataset.to && document.getElementById(link.dataset.to);
@@ -30,6 +35,7 @@ list.addEventListener("click", (event) => {
   event.preventDefault();
 });
 
+// Returns the text by which the outbox lists a reaction or a deletion.
 function actionOf(body, button) {
   if (body.get("act") === "delete") return button.textContent;
   const { reacts } = document.querySelector("[data-outbox]").dataset;
@@ -55,6 +61,7 @@ list.addEventListener("submit", (event) => {
 
 // Safari does not shrink the page for its keyboard.
 visualViewport.addEventListener("resize", () => {
+  // Zooming changes the viewport's size too.
   if (Math.abs(visualViewport.scale - 1) > 0.01) return;
   document.body.style.setProperty("--visible", `${visualViewport.height}px`);
   scrollTo(0, 0);

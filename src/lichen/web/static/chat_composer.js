@@ -1,4 +1,7 @@
-// The composer of a chat. It saves its text as a draft, and hands a message to the outbox.
+// The composer of a chat, the form #write. It saves its text as a draft, and hands a message to the outbox.
+//
+// A chat may have no composer. One that edits a message lacks data-drafts-of: it has no drafts, and is sent
+// as an ordinary form. chat_drafts.js explains the fields of a draft.
 
 import { catchUp, drop, forget, marksOf, remember, save, saveOnLeaving } from "./chat_drafts.js";
 import { goToNewest, inTurn, list, path } from "./chat_lines.js";
@@ -19,47 +22,50 @@ const isField = ([name, value]) => name !== "once" && typeof value === "string";
 const bodyOf = () => new URLSearchParams([...new FormData(form)].filter(isField));
 export const isEmpty = () => !fields.text.value.trim() && !fields.attached.value.trim();
 let isTyped = hasDrafts && fields.text.value !== fields.text.defaultValue; // on a slow line, before this runs
-let saved = hasDrafts && !isTyped && `${bodyOf()}`;
+let savedBody = hasDrafts && !isTyped && `${bodyOf()}`;
 let isOnPeer = Boolean(fields?.continues?.value); // the peer may have a draft of this text
 let timer = null;
 
-function tell(state) {
+// `state` is a result of `save`, or "" for none. Only screen readers are told of success.
+function showDraftState(state) {
   status.textContent = status.dataset[state] ?? "";
   status.classList.toggle("vh", !status.textContent || state === "kept");
 }
 
-function showQuote({ answer = "", who = "", words = "", dir = "auto" } = {}) {
+function showQuote({ answer = "", who = "", words: excerpt = "", dir = "auto" } = {}) {
   fields.answers.value = answer;
   bar.hidden = !answer;
   bar.querySelector("[data-who]").textContent = who;
-  Object.assign(bar.querySelector("[data-words]"), { textContent: words, dir });
+  Object.assign(bar.querySelector("[data-words]"), { textContent: excerpt, dir });
 }
 
+// Makes the text a reply to `quoted`, the dataset of a message's Reply link. Without one, it ends the reply.
 export function quote(quoted) {
   showQuote(quoted);
   fields.text.focus();
   saveSoon();
 }
 
-function fill(text, attached) {
+function setContent(text, attached) {
   fields.text.value = text;
   fields.attached.value = attached;
   form.dispatchEvent(new Event("renewed", { bubbles: true }));
-  grow();
+  fitHeight();
 }
 
-function grow() {
+function fitHeight() {
   if (CSS.supports("field-sizing", "content")) return;
   fields.text.style.blockSize = "auto";
   fields.text.style.blockSize = `${fields.text.scrollHeight + 2}px`;
 }
 
-// An empty composer has no draft that would have to be saved again.
+// Takes over the list's data-since while nothing is written. An empty composer has no draft that would have
+// to be saved again for that.
 function renewSince() {
   if (!isEmpty()) return;
-  const staysSaved = `${bodyOf()}` === saved;
+  const staysSaved = `${bodyOf()}` === savedBody;
   fields.since.value = list.dataset.since;
-  if (staysSaved) saved = `${bodyOf()}`;
+  if (staysSaved) savedBody = `${bodyOf()}`;
 }
 
 function saveSoon(after_ms = SAVE_MS) {
@@ -70,19 +76,20 @@ function saveSoon(after_ms = SAVE_MS) {
 
 async function saveDraft() {
   const body = bodyOf();
-  if (`${body}` === saved) return forget(body.get("draft"));
+  if (`${body}` === savedBody) return forget(body.get("draft"));
   isOnPeer = true;
   const state = await save(body);
   if (body.get("draft") !== fields.draft.value) return; // it was sent meanwhile
-  if (state === "kept") saved = `${body}`;
+  if (state === "kept") savedBody = `${body}`;
   if (state === "here") saveSoon(RETRY_MS);
-  tell(isEmpty() ? "" : state);
+  showDraftState(isEmpty() ? "" : state);
 }
 
-// A draft that is saved on leaving arrives after the peer has rendered the next page.
+// Delays a notice's link to this same page until the draft is saved. A draft that is saved on leaving arrives
+// after the peer has rendered the next page.
 async function saveBeforeReload(event) {
   const link = event.target.closest(".notice a");
-  if (!event.isTrusted || link?.pathname !== location.pathname || `${bodyOf()}` === saved) return;
+  if (!event.isTrusted || link?.pathname !== location.pathname || `${bodyOf()}` === savedBody) return;
   event.preventDefault();
   await inTurn(saveDraft);
   link.click();
@@ -91,19 +98,19 @@ async function saveBeforeReload(event) {
 function beginAnew() {
   fields.draft.value = crypto.randomUUID();
   fields.continues.value = "";
-  fill("", "");
+  setContent("", "");
   showQuote();
-  saved = `${bodyOf()}`;
+  savedBody = `${bodyOf()}`;
   isOnPeer = false;
 }
 
-// Puts a form of this chat into the outbox.
+// Puts a form of this chat into the outbox. `content` has further fields of the item; see outbox_store.js.
 export function enqueue(body, content, uploads) {
   const title = document.getElementById("chat-title").textContent.trim();
   add({ path: `${path}?part=1`, fields: Object.fromEntries(body), place: path, title, ...content }, uploads);
 }
 
-// A picture that is uploaded has no name unless it is described.
+// Returns a name for each attached or unfinished file. An uploaded picture has none unless it is described.
 function fileNames(uploads) {
   const added = [...form.querySelector("[data-list]").children].map((row) => row.querySelector("[data-which]"));
   return [...added.map((name) => name?.textContent), ...uploads.map(({ name }) => name)];
@@ -124,7 +131,8 @@ function warn(text) {
   return alert;
 }
 
-// A caption may make no sense without its file.
+// Points to the button that removes a refused file. The text is not sent without that step, because a caption
+// may make no sense without its file.
 function askToRemove(button) {
   const alert = warn(`${texts.failed} ${texts.rest}`);
   button.addEventListener("click", () => alert.remove());
@@ -146,14 +154,14 @@ function send() {
   if (refusedIn(form)) return askToRemove(refusedIn(form));
   const body = bodyOf();
   const hadDraft = isOnPeer;
-  const [who, words] = ["[data-who]", "[data-words]"].map((part) => bar.querySelector(part).textContent);
-  const quoted = { answer: fields.answers.value, who, words };
+  const [who, excerpt] = ["[data-who]", "[data-words]"].map((selector) => bar.querySelector(selector).textContent);
+  const quoted = { answer: fields.answers.value, who, words: excerpt };
   const uploads = takeUnfinished(form);
   const names = fileNames(uploads);
   enqueue(body, { label: labelOf(names), fileCount: names.length, quoted, drafts: marksOf(body) }, uploads);
   keepUntilStored(body);
   beginAnew();
-  tell("");
+  showDraftState("");
   fields.text.focus();
   notices.replaceChildren();
   goToNewest();
@@ -163,9 +171,9 @@ function send() {
 
 // Moves a message from the outbox back into the composer.
 export async function takeBack(item) {
-  const files = await Promise.all(item.files.map((each) => fileOf(item, each).catch(() => null)));
-  const both = (name, between) => [item.fields[name], fields[name].value].filter(Boolean).join(between);
-  fill(both("text", "\n"), both("attached", " "));
+  const files = await Promise.all(item.files.map((file) => fileOf(item, file).catch(() => null)));
+  const joined = (name, between) => [item.fields[name], fields[name].value].filter(Boolean).join(between);
+  setContent(joined("text", "\n"), joined("attached", " "));
   addFiles(form, files.filter(Boolean));
   if (item.lostCount || !files.every(Boolean)) warn(texts.lost);
   if (item.quoted.answer) showQuote(item.quoted);
@@ -174,13 +182,14 @@ export async function takeBack(item) {
   await discard(item.id);
 }
 
-// The peer may still have the draft of a message that went into the outbox while it was unreachable.
+// Deletes the drafts of messages that are in the outbox or have left it, and returns their marks. The peer
+// may still have the draft of a message that went into the outbox while it was unreachable.
 async function dropSentDrafts() {
-  const sent = await sentDrafts();
-  const isSent = (word, was) => sent.includes(word) || sent.includes(`${word} ${was}`);
+  const sentMarks = await sentDrafts();
+  const isSent = (draftId, digest) => sentMarks.includes(draftId) || sentMarks.includes(`${draftId} ${digest}`);
   for (const link of form.querySelectorAll("[data-draft]")) {
-    const { draft, was } = link.dataset;
-    if (!isSent(draft, was)) continue;
+    const { draft, was: digest } = link.dataset;
+    if (!isSent(draft, digest)) continue;
     drop(new URLSearchParams({ draft }));
     (link.parentElement.childElementCount === 1 ? link.parentElement : link).remove();
   }
@@ -188,10 +197,11 @@ async function dropSentDrafts() {
     drop(bodyOf());
     beginAnew();
   }
-  return sent;
+  return sentMarks;
 }
 
-// The page already shows a draft that reached the peer when its own page was left.
+// Reloads the chat with a draft that `catchUp` has just delivered, unless the user has typed. The page
+// already shows a draft that reached the peer when its own page was left.
 function showDraft(body) {
   const isShown = ["text", "attached", "answers"].every((name) => body.get(name).trim() === fields[name].value.trim());
   if (!isShown && !isTyped) location.replace(`${path}?draft=${body.get("draft")}`);
@@ -210,7 +220,7 @@ if (form) {
     button.click();
   });
   button.addEventListener("mousedown", (event) => event.preventDefault()); // a phone's keyboard stays open
-  fields.text.addEventListener("input", grow);
+  fields.text.addEventListener("input", fitHeight);
   fields.text.selectionStart = fields.text.value.length;
   const focus = () =>
     (hasKeyboard() || !hasDrafts) &&
@@ -218,8 +228,8 @@ if (form) {
     fields.text.focus({ preventScroll: true });
   focus();
   addEventListener("load", () => setTimeout(focus)); // going to the fragment of the address takes the focus away
-  grow();
-  document.addEventListener("peer", ({ detail }) => detail.isAway || tell(""));
+  fitHeight();
+  document.addEventListener("peer", ({ detail }) => detail.isAway || showDraftState(""));
 }
 
 // An edit loads the page again, so it is submitted after its files have arrived.
@@ -246,7 +256,7 @@ if (hasDrafts) {
   if (isTyped) saveSoon();
   document.addEventListener("click", saveBeforeReload);
   list.addEventListener("refreshed", renewSince);
-  addEventListener("pagehide", () => `${bodyOf()}` !== saved && saveOnLeaving(bodyOf()));
+  addEventListener("pagehide", () => `${bodyOf()}` !== savedBody && saveOnLeaving(bodyOf()));
   // Leaving a page interrupts its last save. The form that it sent is newer than that copy.
   if ("submitted" in form.dataset) forget(fields.continues.value);
   dropSentDrafts()

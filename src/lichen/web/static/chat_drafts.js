@@ -1,15 +1,18 @@
-// The drafts of a chat. The peer stores them encrypted. Until it has confirmed a change, that is in
-// localStorage, encrypted too: on a silent line, a request takes half a minute to fail.
+// The drafts of a chat. The peer stores them encrypted. Until it has confirmed a change, the change is also
+// in localStorage, encrypted too: on a silent line, a request takes half a minute to fail.
+//
+// A `body` holds the composer's fields. "draft" is the id of this page's draft, "continues" the id of the
+// draft that the page opened with, and "was" a digest of that draft's text.
 
 import { ask, POLL_PATH, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
-const place = `${location.pathname}/draft`;
+const draftPath = `${location.pathname}/draft`;
 const prefix = `private ${document.querySelector("[data-drafts-of]")?.dataset.draftsOf} `;
 const copies = new Map(); // by the ids of this page's drafts: their newest fields
 
 // Returns the response, or null if the peer is unreachable. A redirect is not followed.
-export const request = (to, body) => ask(to, { method: body ? "POST" : "GET", body, redirect: "manual" });
+export const request = (path, body) => ask(path, { method: body ? "POST" : "GET", body, redirect: "manual" });
 
 fetchKey();
 // A signed-out browser may still show this page; reloading replaces it with the sign-in page.
@@ -20,32 +23,34 @@ addEventListener("pageshow", async () => {
 // Saves the fields of a form. Returns where they are: "kept" by the peer, "here", or "lost".
 export async function save(body) {
   const isHere = remember(body);
-  const response = await request(place, body);
+  const response = await request(draftPath, body);
   if (!response || response.status === 401) return (await isHere) ? "here" : "lost";
   if (response.ok && isNewest(body)) forget(body.get("draft"));
   return response.ok ? "kept" : "lost";
 }
 
-// Names the drafts that a form's text was saved in. The one that it continues may be changed elsewhere.
+// Returns the marks of the drafts that a form's text was saved in: their ids. The draft that it continues may
+// be changed elsewhere, so its mark has the digest too.
 export const marksOf = (body) =>
   [body.get("draft"), body.get("continues") && `${body.get("continues")} ${body.get("was")}`].filter(Boolean);
 
-// Deletes those drafts, even if the page is left at once.
+// Deletes a form's draft and the draft that it continues, even if the page is left at once.
 export function drop(body) {
   forget(body.get("draft"));
   saveOnLeaving(new URLSearchParams([...body].filter(([name]) => ["draft", "continues", "was"].includes(name))));
 }
 
-export const saveOnLeaving = (body) => navigator.sendBeacon(withOwner(place), body);
+export const saveOnLeaving = (body) => navigator.sendBeacon(withOwner(draftPath), body);
 
 // localStorage may be full or disabled.
 
 const isNewest = (body) => copies.get(body.get("draft")) === `${body}`;
 
+// Stores the browser's copy of a draft. Returns false if that fails.
 export async function remember(body) {
   copies.set(body.get("draft"), `${body}`);
   try {
-    const sealed = await seal(JSON.stringify([place, `${body}`]));
+    const sealed = await seal(JSON.stringify([draftPath, `${body}`]));
     if (isNewest(body)) localStorage.setItem(prefix + body.get("draft"), sealed);
     return true;
   } catch {
@@ -53,25 +58,25 @@ export async function remember(body) {
   }
 }
 
-export function forget(word) {
-  copies.delete(word);
+export function forget(draftId) {
+  copies.delete(draftId);
   try {
-    localStorage.removeItem(prefix + word);
+    localStorage.removeItem(prefix + draftId);
   } catch {
     // Then nothing was stored either.
   }
 }
 
 // Hands the peer the drafts that earlier pages left in localStorage, except the sent ones.
-// Returns the fields of one for this chat.
-export async function catchUp(sent) {
-  sent.forEach(forget);
-  let found = null;
+// Returns the fields of one that belongs to this chat, or null.
+export async function catchUp(sentMarks) {
+  sentMarks.forEach(forget);
+  let ownDraft = null;
   for (const [name, sealed] of Object.entries(localStorage).filter(([name]) => name.startsWith(prefix))) {
-    const [to, body] = JSON.parse(await unseal(sealed));
-    if (!(await request(to, new URLSearchParams(body)))?.ok) continue;
+    const [path, body] = JSON.parse(await unseal(sealed));
+    if (!(await request(path, new URLSearchParams(body)))?.ok) continue;
     if (localStorage.getItem(name) === sealed) localStorage.removeItem(name); // an open page may have changed it
-    if (to === place) found = new URLSearchParams(body);
+    if (path === draftPath) ownDraft = new URLSearchParams(body);
   }
-  return found;
+  return ownDraft;
 }

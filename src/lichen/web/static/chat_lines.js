@@ -1,8 +1,10 @@
-// The lines of a chat.
+// The lines of a chat: the children of #chat-lines, each with an id. #new is the read mark.
 //
 // The peer renders all lines. When they may have changed they are fetched again, from one page above
 // the first visible message; the peer leaves out those that are the same. Requests run one at a time,
 // so an older answer never replaces a newer one. The list gets the event "refreshed" after each.
+//
+// The scroller is laid out from the bottom, so its scrollTop is 0 at the newest line and negative above it.
 
 import { request } from "./chat_drafts.js";
 import { answered } from "./outbox_sender.js";
@@ -13,26 +15,26 @@ const END_PX = 40;
 
 export const list = document.getElementById("chat-lines");
 const scroller = document.querySelector(".chat-scroll");
-const down = document.querySelector("[data-down]");
-const fresh = down.querySelector("[data-fresh]");
+const downButton = document.querySelector("[data-down]");
+const newsBadge = downButton.querySelector("[data-fresh]");
 const form = document.getElementById("write");
 const fields = form?.elements;
 export const { path } = scroller.dataset;
-const { page, most, read } = scroller.dataset;
+const { page: pageSize, most: sizeMax, read } = scroller.dataset;
 let { before } = scroller.dataset;
 
 // The hidden messages that the reader has opened.
 export const revealed = new URLSearchParams(location.search).getAll("show");
 
-let last = Promise.resolve();
-export const inTurn = (step) => (last = last.then(step).catch(reportError));
+let lastStep = Promise.resolve();
+export const inTurn = (step) => (lastStep = lastStep.then(step).catch(reportError));
 const parse = async (response) => new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
 
-const byId = (lines) => new Map([...lines.children].map((each) => [each.id, each]));
+const byId = (lines) => new Map([...lines.children].map((line) => [line.id, line]));
 // As the peer sent them, before other scripts changed them. A document without a window loads no pictures.
 let rendered = byId(document.implementation.createHTMLDocument().importNode(list, true));
-const current = list.dataset;
-let wanted = current.version;
+const listState = list.dataset;
+let wantedVersion = listState.version;
 let isUnseen = false; // the peer has not been told that the newest message was in view
 let wasHidden = false;
 
@@ -42,15 +44,17 @@ const topOf = (element) => element.getBoundingClientRect().top;
 const articles = () => [...list.querySelectorAll(":scope > article")];
 const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scroller);
 
-// Returns whether the peer has answered. `then` runs in the same frame as the change.
-export async function refresh(then, size = current.size - articles().filter(isAbove).length + Number(page)) {
+// Fetches and shows the last `size` lines. Returns whether the peer has answered. `then` runs in the same
+// frame as the change.
+export async function refresh(then, size = listState.size - articles().filter(isAbove).length + Number(pageSize)) {
   await answered(); // or a message would be shown as a line and as waiting
-  const sent = scroller.querySelectorAll("[data-outbox] > [data-sent]");
+  const sentBubbles = scroller.querySelectorAll("[data-outbox] > [data-sent]");
   const isSeen = isWatched();
   const keepsMark = isSeen && !wasHidden;
   wasHidden = false;
-  const has = [...rendered.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
+  const stamps = [...rendered.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
   const quoted = fields?.answers?.value;
+  // The id of the quoted message, as it is written in a path.
   const answer = quoted?.slice(1, 44).replaceAll("+", "-").replaceAll("/", "_");
   const query = new URLSearchParams({
     part: 1,
@@ -63,12 +67,14 @@ export async function refresh(then, size = current.size - articles().filter(isAb
   if (revealed.length) query.set("show", revealed.join("."));
   const response = await request(
     `${path}?${query}`,
-    new URLSearchParams({ act: "lines", has, once: crypto.randomUUID() }),
+    new URLSearchParams({ act: "lines", has: stamps, once: crypto.randomUUID() }),
   );
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
-  const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));
-  if (anchor && !lines.children.namedItem(anchor.id) && size < most) return refresh(then, Number(most));
+  // The first visible message keeps its position. If newer ones have pushed it out of the response, more are
+  // fetched.
+  const anchor = !isAtEnd() && articles().find((article) => !isAbove(article));
+  if (anchor && !lines.children.namedItem(anchor.id) && size < sizeMax) return refresh(then, Number(sizeMax));
   const newest = articles().at(-1);
   const top = anchor && topOf(anchor);
   // The message that is being answered may have been edited or deleted.
@@ -82,7 +88,7 @@ export async function refresh(then, size = current.size - articles().filter(isAb
   keepSteady(() => {
     renewHead(lines.ownerDocument);
     isChanged = show(lines, keepsMark);
-    for (const bubble of sent) bubble.remove();
+    for (const bubble of sentBubbles) bubble.remove();
     then?.();
     if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
     else scroller.scrollTop = 0;
@@ -90,58 +96,66 @@ export async function refresh(then, size = current.size - articles().filter(isAb
   // New lines may have states of delivery, missing files and cards.
   if (isChanged) list.dispatchEvent(new Event("inserted", { bubbles: true }));
   isUnseen = !isSeen;
-  if (!isAtEnd() && articles().at(-1)?.id !== newest?.id) fresh.hidden = false;
+  if (!isAtEnd() && articles().at(-1)?.id !== newest?.id) newsBadge.hidden = false;
   list.dispatchEvent(new Event("refreshed"));
   return true;
 }
 
-function renewHead(part) {
-  for (const renewed of part.querySelectorAll("[data-renews]")) {
-    const shown = document.getElementById(renewed.id);
-    if (shown && shown.textContent !== renewed.textContent) shown.replaceChildren(...renewed.childNodes);
+// Updates what is outside the lines: each element with data-renews fills the page's element with its id.
+function renewHead(response) {
+  for (const renewed of response.querySelectorAll("[data-renews]")) {
+    const element = document.getElementById(renewed.id);
+    if (element && element.textContent !== renewed.textContent) element.replaceChildren(...renewed.childNodes);
   }
 }
 
-// Returns whether a line is new or changed. The read mark stays while somebody watches the messages arrive.
+// Makes the list match `lines`, in which data-same stands for an unchanged line. Returns whether a line is
+// new or changed. With `keepsMark` the read mark stays, as it does while somebody watches the messages
+// arrive.
 function show(lines, keepsMark) {
-  const shown = byId(list);
+  const shownLines = byId(list);
   const old = rendered;
-  const mark = lines.children.namedItem("new");
-  if (keepsMark || !mark) {
-    mark?.remove();
-    if (shown.has("new")) lines.children.namedItem(shown.get("new").nextElementSibling?.id)?.before(old.get("new"));
+  const readMark = lines.children.namedItem("new");
+  if (keepsMark || !readMark) {
+    readMark?.remove();
+    if (shownLines.has("new"))
+      lines.children.namedItem(shownLines.get("new").nextElementSibling?.id)?.before(old.get("new"));
   }
-  rendered = new Map([...lines.children].map((each) => [each.id, "same" in each.dataset ? old.get(each.id) : each]));
-  Object.assign(current, lines.dataset);
-  for (const [id, element] of shown) if (!rendered.has(id)) element.remove();
+  rendered = new Map([...lines.children].map((line) => [line.id, "same" in line.dataset ? old.get(line.id) : line]));
+  Object.assign(listState, lines.dataset);
+  for (const [id, element] of shownLines) if (!rendered.has(id)) element.remove();
   let next = list.firstElementChild;
   let isChanged = false;
   for (const [id, element] of rendered) {
-    if (next?.id !== id) list.insertBefore(shown.get(id) ?? document.importNode(element, true), next);
+    if (next?.id !== id) list.insertBefore(shownLines.get(id) ?? document.importNode(element, true), next);
     else next = next.nextElementSibling;
-    if (shown.has(id) && (old.get(id) === element || old.get(id).isEqualNode(element))) continue;
-    if (shown.has(id)) patch(shown.get(id), old.get(id), element);
+    if (shownLines.has(id) && (old.get(id) === element || old.get(id).isEqualNode(element))) continue;
+    if (shownLines.has(id)) patch(shownLines.get(id), old.get(id), element);
     isChanged = true;
   }
   return isChanged;
 }
 
-// Keeps the parts that are the same, so that a recording goes on playing when somebody reacts.
-function patch(shown, old, renewed) {
+// Changes `element`, which the peer sent as `old`, to match `renewed`. Within data-parts it keeps the
+// children that are the same, so that a recording goes on playing when somebody reacts.
+function patch(element, old, renewed) {
   if (old.isEqualNode(renewed)) return;
-  if ([shown, renewed].every((each) => each.querySelector(":scope > [data-steady]"))) return; // it renews itself
-  if (!("parts" in shown.dataset) || shown.childElementCount !== renewed.childElementCount) {
-    return shown.replaceWith(document.importNode(renewed, true));
+  // A steady element renews itself.
+  if ([element, renewed].every((version) => version.querySelector(":scope > [data-steady]"))) return;
+  if (!("parts" in element.dataset) || element.childElementCount !== renewed.childElementCount) {
+    return element.replaceWith(document.importNode(renewed, true));
   }
-  shown.className = renewed.className;
-  [...shown.children].forEach((part, place) => patch(part, old.children[place], renewed.children[place]));
+  element.className = renewed.className;
+  [...element.children].forEach((part, index) => patch(part, old.children[index], renewed.children[index]));
 }
 
-export const mayGrow = () => list.querySelector(":scope > #earlier") && Number(current.size) < most;
+export const mayGrow = () => list.querySelector(":scope > #earlier") && Number(listState.size) < sizeMax;
 const isNearTop = () => topOf(list) > topOf(scroller) - scroller.clientHeight;
+// Whether to refresh: for a new version, to tell the peer that the newest message is seen, or for earlier
+// lines.
 const isDue = () =>
   !document.hidden &&
-  (wanted !== current.version || (isUnseen && isAtEnd()) || (!isAtEnd() && isNearTop() && mayGrow()));
+  (wantedVersion !== listState.version || (isUnseen && isAtEnd()) || (!isAtEnd() && isNearTop() && mayGrow()));
 
 let isQueued = false;
 function update() {
@@ -149,28 +163,28 @@ function update() {
   isQueued = true;
   inTurn(async () => {
     isQueued = false;
-    const version = wanted;
+    const version = wantedVersion;
     if (!isDue()) return;
     if (!(await refresh())) setTimeout(update, RETRY_MS);
-    else if (wanted === version) wanted = current.version;
+    else if (wantedVersion === version) wantedVersion = listState.version;
   });
 }
 
 scroller.addEventListener("answer", ({ target, detail }) => {
   if (target !== scroller) return;
-  wanted = detail.version;
+  wantedVersion = detail.version;
   update();
 });
 scroller.addEventListener("scroll", () => {
-  down.hidden = isAtEnd();
-  fresh.hidden ||= isAtEnd();
+  downButton.hidden = isAtEnd();
+  newsBadge.hidden ||= isAtEnd();
   update();
 });
 document.addEventListener("visibilitychange", () => {
   wasHidden = true;
   update();
 });
-down.addEventListener("click", () => (scroller.scrollTop = 0));
+downButton.addEventListener("click", () => (scroller.scrollTop = 0));
 
 // The peer counts versions from its start, and may have missed a message.
 document.addEventListener("peer", ({ detail }) => detail.isAway || inTurn(() => refresh()));

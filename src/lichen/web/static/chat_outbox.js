@@ -1,4 +1,5 @@
-// Shows a chat's items of the outbox below its lines.
+// Shows a chat's items of the outbox below its lines, in [data-outbox]. Each has a *bubble*, a copy of the
+// template #chat-waiting. The bubble of a sent item stays until chat_lines.js has the lines that replace it.
 
 import { hasDrafts, isEmpty, notices, takeBack } from "./chat_composer.js";
 import { forget } from "./chat_drafts.js";
@@ -34,8 +35,8 @@ function addBubble(item) {
 function showItem(item) {
   const bubble = bubbles.get(item.id) ?? addBubble(item);
   if ("sent" in bubble.dataset) return;
-  const uploads = items.filter((each) => each.at < item.at && isUploading(each));
-  const isBehind = !isStopped(item) && uploads.some((each) => waitsFor(item, each));
+  const uploads = items.filter((earlier) => earlier.at < item.at && isUploading(earlier));
+  const isBehind = !isStopped(item) && uploads.some((earlier) => waitsFor(item, earlier));
   const isOnItsWay = !(isStopped(item) || isBehind || item.isLate || item.isVolatile || isAway);
   const edit = bubble.querySelector("[data-edit]");
   describe(bubble, isBehind ? { ...item, reason: texts.behind } : item, isOnItsWay);
@@ -55,8 +56,8 @@ function markSent(bubble) {
   bubble.querySelector(".outbox-actions").hidden = true;
 }
 
-watch((all) => {
-  items = all.filter((item) => item.place === path);
+watch((allItems) => {
+  items = allItems.filter((item) => item.place === path);
   items.forEach(showItem);
   const gone = [...bubbles].filter(([id]) => !items.some((item) => item.id === id));
   for (const [id, bubble] of gone) {
@@ -76,7 +77,7 @@ document.addEventListener("outbox-answer", ({ detail: { item, result, page } }) 
     if (!item.isForm) forget(item.fields.draft);
     return markSent(bubbles.get(item.id));
   }
-  // Whom a name means is asked in the composer.
+  // If the peer asks whom a name means, the message goes back into an empty composer, with that question.
   const question = page.getElementById(notices.id);
   if (!question?.querySelector("input") || !hasDrafts || !isEmpty() || document.hidden) return;
   notices.replaceChildren(...question.childNodes);

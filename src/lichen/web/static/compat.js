@@ -31,6 +31,7 @@ export function submit(form, submitter) {
   // A click on the real button would be ignored while it is disabled or no longer in the form.
   const pressed = submitter?.form === form && !submitter.disabled ? submitter : button;
   if (pressed === button) form.append(button);
+  // The page's click listeners must not see this click, since requestSubmit causes none.
   const hideClick = (event) => event.stopImmediatePropagation();
   addEventListener("click", hideClick, true);
   pressed.click();

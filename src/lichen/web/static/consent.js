@@ -1,7 +1,7 @@
 // For scripts that send a form themselves. If the peer answers by asking whether to publish, the
 // browser sends the form once more, and so shows that question as a page.
 
-// Returns whether `page` is the question.
+// If the response `page` is that question, sends the form as if by `button`, and returns true.
 export function showsQuestion(page, form, button) {
   if (!page.getElementById("consent")) return false;
   const field = Object.assign(document.createElement("input"), {

@@ -1,4 +1,5 @@
-// What a device keeps between pages: its storage, its service worker, the offline page and kept pages.
+// What a device keeps between pages: its storage, its service worker, the offline page and kept pages. A
+// *device* is a browser that is not on the peer's computer. page.js loads this module there.
 //
 // The members of one host may use one browser in turn. So every key in the storage names its owner,
 // and a page first removes what somebody else has left.
@@ -13,6 +14,7 @@ export const isStandalone = matchMedia("(display-mode: standalone)").matches || 
 
 // The browser's storage may be full or disabled.
 
+// Returns whether `note` has set the flag with this name for the owner, in this browser.
 export function isNoted(name) {
   try {
     return localStorage.getItem(`${name} ${owner}`) !== null;
@@ -34,6 +36,7 @@ export function register() {
   return navigator.serviceWorker.register(new URL("worker.js", import.meta.url), { scope: "/" });
 }
 
+// Removes the keys that name somebody other than the owner.
 async function clearStorage() {
   for (const key of Object.keys(localStorage)) if (ID.test(key) && !key.includes(owner)) localStorage.removeItem(key);
 }
@@ -47,7 +50,8 @@ function keepOfflinePage() {
 
 async function settle() {
   await Promise.allSettled([clearStorage(), deleteCopies(owner)]);
-  // A worker is refused there, or would hide the warning that the browser must show again one day.
+  // At a self-signed address a worker is refused, or would hide the certificate warning that the browser must
+  // show again one day.
   if (isSelfSigned && !isStandalone && !(await navigator.serviceWorker.getRegistration())) return;
   await register();
   keepOfflinePage();

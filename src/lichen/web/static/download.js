@@ -6,6 +6,7 @@
 //
 // The sheet has no Calendar. So a calendar opens in a window above the app, in which iOS offers to add
 // its events. The page cannot see whether that has worked, so the dialog offers the way through Mail.
+// The dialog is the template #download. Its parts with data-during are shown in the states that they list.
 
 import { formData } from "./compat.js";
 
@@ -17,10 +18,10 @@ const SUFFIXES = { "image/jpeg": "jpg", "audio/mpeg": "mp3", "audio/mp4": "m4a",
 const typeOf = (response) => (response.headers.get("content-type") ?? "").split(";")[0];
 const isPage = (response) => typeOf(response) === "text/html" && !response.headers.has("content-disposition");
 
-// The share sheet chooses what it offers by the name's suffix.
-function nameOf(response, wanted) {
-  const given = /filename\*=UTF-8''([^;]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
-  const name = wanted || decodeURIComponent(given ?? new URL(response.url).pathname.split("/").pop());
+// Returns a name for the file, if possible with a suffix, by which the share sheet chooses what it offers.
+function nameOf(response, linkName) {
+  const nameInHeader = /filename\*=UTF-8''([^;]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
+  const name = linkName || decodeURIComponent(nameInHeader ?? new URL(response.url).pathname.split("/").pop());
   const suffix = SUFFIXES[typeOf(response)] ?? /\/(\w{2,4})$/.exec(typeOf(response))?.[1];
   return suffix && !name.includes(".") ? `${name}.${suffix}` : name;
 }
@@ -42,6 +43,7 @@ async function readFile(response, name, progress) {
   return null;
 }
 
+// Returns the error that a response page shows, or undefined.
 async function reasonIn(response) {
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   return page.querySelector("main .bad[role=alert]")?.textContent;
@@ -71,8 +73,8 @@ class Download {
   }
 
   show(state) {
-    for (const each of this.dialog.querySelectorAll("[data-during]")) {
-      each.hidden = !each.dataset.during.split(" ").includes(state);
+    for (const part of this.dialog.querySelectorAll("[data-during]")) {
+      part.hidden = !part.dataset.during.split(" ").includes(state);
     }
     this.dialog.querySelector("button:not([hidden])").focus();
   }

@@ -15,6 +15,7 @@
 
   const fieldsOf = (form) => JSON.stringify([...new FormData(form)]);
 
+  // Sends the last form again if a script stopped it, and has neither changed nor removed it since.
   function pressAgain() {
     if (!press || !press.event.defaultPrevented) return;
     const { form, event, fields } = press;
@@ -54,6 +55,7 @@
     if (hasFailed) event.stopImmediatePropagation();
   }
 
+  // After a failure, keeps the events of this name on matching elements from all other scripts.
   function shield(name, selector) {
     const stop = (event) => hasFailed && event.target.closest(selector) && event.stopImmediatePropagation();
     addEventListener(name, stop, true);

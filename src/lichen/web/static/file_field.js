@@ -7,21 +7,23 @@ import { refusalOf } from "./upload_checks.js";
 
 const preparing = new Map(); // by form: the promise of whether its picture can be sent
 
+// Replaces the field's picture with its shrunk version, or refuses it in `notice`. Returns whether the form
+// may be sent.
 async function prepareField(field, notice) {
   const [file] = field.files;
   const ready = file && shrinkPhoto(file);
-  const fault = file ? await refusalOf(file, ready, notice.dataset) : "";
-  const small = await ready;
+  const refusal = file ? await refusalOf(file, ready, notice.dataset) : "";
+  const shrunk = await ready;
   if (field.files[0] !== file) return false; // another was chosen meanwhile
-  notice.textContent = fault;
-  notice.hidden = !fault;
-  if (fault) field.value = "";
-  else if (small !== file) {
+  notice.textContent = refusal;
+  notice.hidden = !refusal;
+  if (refusal) field.value = "";
+  else if (shrunk !== file) {
     const transfer = new DataTransfer();
-    transfer.items.add(small);
+    transfer.items.add(shrunk);
     field.files = transfer.files;
   }
-  return !fault;
+  return !refusal;
 }
 
 document.addEventListener("change", async ({ target }) => {

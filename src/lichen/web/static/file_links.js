@@ -1,14 +1,15 @@
-// The Markdown that links files, as node/attachments/files.py writes it.
+// Reads and writes the Markdown that links files in a composer, as node/attachments/files.py writes it. A
+// *link* is a blob's id, followed by "?unbox=" and the key if the file is encrypted.
 
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
 // The group matches an underscore within a word, which has no meaning in Markdown.
 const SPECIAL = /([\p{L}\p{N}]_(?=[\p{L}\p{N}]))|[\\[\]`*<_]|~{2,}/gu;
 
-function escapeLabel(words) {
-  return words
+function escapeLabel(label) {
+  return label
     .replace(/&(?=#?\w+;)/g, "&amp;")
-    .replace(SPECIAL, (found, inWord) => inWord ?? found.replace(/./g, "\\$&"));
+    .replace(SPECIAL, (match, inWord) => inWord ?? match.replace(/./g, "\\$&"));
 }
 
 function plainLabel(label) {
@@ -30,7 +31,7 @@ export function filesIn(text) {
 export const pictureMarkdown = (link, description = "") => `![${escapeLabel(description)}](${link})`;
 
 export function replaceFile(text, link, markdown) {
-  return text.replace(FILE, (all, _sign, _label, other) => (other === link ? markdown : all));
+  return text.replace(FILE, (match, _sign, _label, matchedLink) => (matchedLink === link ? markdown : match));
 }
 
 export function previewPath(link) {
@@ -39,7 +40,8 @@ export function previewPath(link) {
   return key ? `${path}?unbox=${encodeURIComponent(key)}&preview=1` : `${path}?preview=1`;
 }
 
-// The text as the peer joins it; `value` may also be "defaultValue".
+// Returns a form's text followed by its attachments, as the peer joins them. `value` names the property to
+// read from the fields, and may also be "defaultValue".
 export function wholeText(form, value = "value") {
   const links = filesIn(form.elements.attached[value]).map(({ markdown }) => markdown);
   return [form.elements.text[value], ...links].filter(Boolean).join("\n\n");

@@ -1,4 +1,4 @@
-// The files that the peer has stored for a composer.
+// The files that the peer has stored for a composer. Its *box* is the element with data-files.
 //
 // The only state is their Markdown, in the field "attached" or within the text: the thumbnails are
 // derived from it, and edits in them are written back to it. A box with data-single has one
@@ -55,19 +55,19 @@ export function place(box, { link, markdown }) {
 export const copyTemplate = (box, selector) => box.querySelector(selector).content.firstElementChild.cloneNode(true);
 
 export function showName(item, name) {
-  for (const each of item.querySelectorAll("[data-which]")) each.textContent = name;
+  for (const element of item.querySelectorAll("[data-which]")) element.textContent = name;
 }
 
 // Shows the files of a form. A field that is being edited is left unchanged.
 export function showFiles(box) {
   const list = box.querySelector("[data-list]");
-  const kept = new Map([...list.children].map((item) => [item.dataset.link, item]));
+  const itemsByLink = new Map([...list.children].map((item) => [item.dataset.link, item]));
   const text = textOf(box).value;
   const attached = attachedOf(box).value;
   const markdown = isSingle(box) ? pictureMarkdown(attached) : `${text} ${attached}`;
   const files = new Map(filesIn(markdown).map((file) => [file.link, file]));
   const items = [...files.values()].map((file) => {
-    const item = kept.get(file.link) ?? itemOf(box, file);
+    const item = itemsByLink.get(file.link) ?? itemOf(box, file);
     const field = item.querySelector("input");
     if (field && field !== document.activeElement) field.value = file.label;
     showName(item, file.label);
@@ -101,8 +101,8 @@ function arrange(parent, items) {
 function itemOf(box, { link, isPicture }) {
   const item = copyTemplate(box, "[data-item]");
   item.dataset.link = link;
-  for (const other of item.querySelectorAll(isPicture ? ".files-icon, .files-name" : "img, .files-asks"))
-    other.remove();
+  for (const unsuitable of item.querySelectorAll(isPicture ? ".files-icon, .files-name" : "img, .files-asks"))
+    unsuitable.remove();
   item.querySelector("img")?.setAttribute("src", previewPath(link));
   return item;
 }

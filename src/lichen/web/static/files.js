@@ -30,6 +30,7 @@ function removeOrPlace({ target }) {
   rewrite(box, dataset.link, "");
 }
 
+// Stops a form whose files are unfinished, unless the script of its button (data-send) takes care of them.
 function holdForm(event) {
   if (!hasUnfinished(event.target) || event.submitter?.matches("[data-send]")) return;
   event.preventDefault();
@@ -65,20 +66,20 @@ document.addEventListener("dragover", (event) => {
   event.preventDefault(); // outside a composer too, or the browser would open the file
   const box = boxOf(event.target);
   event.dataTransfer.dropEffect = box ? "copy" : "none";
-  mark(box);
+  markDropTarget(box);
 });
-document.addEventListener("dragleave", (event) => event.relatedTarget ?? mark(null));
+document.addEventListener("dragleave", (event) => event.relatedTarget ?? markDropTarget(null));
 document.addEventListener("drop", (event) => {
   if (!hasFiles(event)) return;
   event.preventDefault();
-  mark(null);
+  markDropTarget(null);
   const box = boxOf(event.target);
   if (box) addFiles(box.closest("form"), [...event.dataTransfer.files]);
 });
 
-function mark(over) {
+function markDropTarget(targetBox) {
   for (const box of document.querySelectorAll("[data-files]"))
-    box.closest("form").classList.toggle("files-over", box === over);
+    box.closest("form").classList.toggle("files-over", box === targetBox);
 }
 
 const showAll = () => document.querySelectorAll("[data-files]").forEach(showFiles);

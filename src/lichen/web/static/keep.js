@@ -2,10 +2,11 @@
 // peer does not respond. Without this module the draft is saved when the form is sent. With
 // data-sealed the browser's copy is encrypted; data-seals marks a page that may get such a form.
 //
-// The form's field "draft" names the place where the draft is stored, and a window holds a lock on
-// its place. A second window that is given the same draft starts a new one, and takes over the
-// original when the first window closes, unless something has been typed in the meantime. Locks do
-// not span devices; there the peer keeps the texts apart, by the fields "once" and "was".
+// The form's field "draft" is the *draft key* under which the peer stores the draft: its purpose, perhaps
+// followed by a space and a random id. A window holds a lock on its draft key. A second window that is given
+// the same draft starts a new one, and takes over the original when the first window closes, unless something
+// has been typed in the meantime. Locks do not span devices; there the peer keeps the texts apart, by the
+// fields "once" and "was".
 
 import { submit } from "./compat.js";
 import { markWaiting } from "./leaving.js";
@@ -18,17 +19,17 @@ const OWN_LOCK_MS = 5000; // so does the page before this one, on a busy machine
 const PREFIX = "draft ";
 const DRAFT_BYTES_MAX = 65536;
 
-const wordsOf = (form) =>
+const textFieldsOf = (form) =>
   [...form.elements].filter((field) =>
     field.matches(
       "textarea, input:not([type=hidden], [type=file], [type=checkbox], [type=radio], [data-describes], .files-list *)",
     ),
   );
-const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
-const isTouched = (form) => wordsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
+const textOf = (form) => JSON.stringify(textFieldsOf(form).map(({ value }) => value));
+const isTouched = (form) => textFieldsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
 const isInUse = (form) =>
   isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
-const purposeOf = (place) => place.split(" ")[0];
+const purposeOf = (draftKey) => draftKey.split(" ")[0];
 const keyOf = (form) => `${PREFIX}${form.dataset.keep} ${form.elements.draft.value}`;
 const pathOf = (form) => form.dataset.drafts ?? "/draft";
 const isSealed = (form) => "sealed" in form.dataset;
@@ -53,6 +54,7 @@ function remember(key, body) {
   }
 }
 
+// Removes a stored copy, unless a newer one has replaced it.
 function forget(key, body) {
   try {
     if (localStorage.getItem(key) === body) localStorage.removeItem(key);
@@ -72,19 +74,21 @@ function remembered(form) {
 // After going back, the page may be a cached one without what was typed since.
 const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
 
-// Sends the drafts that earlier pages could not, and returns the form, reloaded if one is its own.
+// Sends the drafts that earlier pages could not. Returns the form, or a newly fetched one that has replaced
+// it. That is tried if one of the drafts has the form's purpose, or with `isOld`, but not once the form is in
+// use.
 async function catchUp(form, isOld) {
   let isBehind = isOld;
   for (const [key, stored] of remembered(form)) {
     const body = isSealed(form) ? await unseal(stored).catch(() => null) : stored;
     if (body === null) continue;
-    const isKept = (await send(form, body))?.ok;
-    if (isKept) forget(key, stored);
-    const left = new URLSearchParams(body);
-    const isShown = wordsOf(form).every(({ name, value }) => value === left.get(name));
-    if (isShown || purposeOf(left.get("draft")) !== purposeOf(form.elements.draft.value)) continue;
-    if (isKept) isBehind = true;
-    else if (!isTouched(form)) fill(form, left); // for example, too long for the peer
+    const isSaved = (await send(form, body))?.ok;
+    if (isSaved) forget(key, stored);
+    const draftFields = new URLSearchParams(body);
+    const isShown = textFieldsOf(form).every(({ name, value }) => value === draftFields.get(name));
+    if (isShown || purposeOf(draftFields.get("draft")) !== purposeOf(form.elements.draft.value)) continue;
+    if (isSaved) isBehind = true;
+    else if (!isTouched(form)) fill(form, draftFields); // for example, too long for the peer
   }
   if (!isBehind || isInUse(form)) return form;
   // While a page that one goes back to still loads, the browser would answer from its cache.
@@ -96,86 +100,91 @@ async function catchUp(form, isOld) {
   return renewed;
 }
 
-// The focus stays in its field, or the next keys would go nowhere.
+// Replaces a form. The focus stays in its field, or the next keys would go nowhere.
 function replace(form, renewed) {
   const old = form.contains(document.activeElement) ? document.activeElement : null;
   form.replaceWith(document.adoptNode(renewed));
   tellRenewed(renewed);
   const isAlike = ({ name, type }) => name === old?.name && type === old.type;
   const field =
-    [...renewed.elements].find((each) => isAlike(each) && each.value === old.value) ?? wordsOf(renewed).find(isAlike);
+    [...renewed.elements].find((candidate) => isAlike(candidate) && candidate.value === old.value) ??
+    textFieldsOf(renewed).find(isAlike);
   field?.focus({ preventScroll: true });
   if (!Number.isInteger(field?.selectionStart)) return;
   if (field.value === old.value) field.setSelectionRange(old.selectionStart, old.selectionEnd);
   else field.setSelectionRange(field.value.length, field.value.length);
 }
 
-function fill(form, left) {
-  for (const field of wordsOf(form)) field.value = left.get(field.name);
-  form.elements.draft.value = left.get("draft");
+function fill(form, draftFields) {
+  for (const field of textFieldsOf(form)) field.value = draftFields.get(field.name);
+  form.elements.draft.value = draftFields.get("draft");
   tellRenewed(form);
 }
 
-const taken = new Set();
+const lockedKeys = new Set();
 
-// Takes the lock of a place until this page is closed. Returns whether it was free.
-function take(place) {
+// Takes the lock of a draft key until this page is closed. Returns whether it was free.
+function tryLock(draftKey) {
   return new Promise((resolve) => {
-    if (!navigator.locks || taken.has(place)) return resolve(true);
-    navigator.locks.request(PREFIX + place, { ifAvailable: true }, (lock) => {
-      if (lock) taken.add(place);
+    if (!navigator.locks || lockedKeys.has(draftKey)) return resolve(true);
+    navigator.locks.request(PREFIX + draftKey, { ifAvailable: true }, (lock) => {
+      if (lock) lockedKeys.add(draftKey);
       resolve(lock !== null);
       return lock && new Promise(() => {});
     });
   });
 }
 
-// Waits for the lock of a place, and holds it until this page is closed if it is still wanted then.
-const hold = (place, isWanted) => navigator.locks.request(PREFIX + place, () => isWanted() && new Promise(() => {}));
+// Waits for the lock of a draft key, and holds it until this page is closed if it is still wanted then.
+const awaitLock = (draftKey, isWanted) =>
+  navigator.locks.request(PREFIX + draftKey, () => isWanted() && new Promise(() => {}));
 
-// Records this tab's place, and returns whether the tab's previous page had the same one.
-function isOfThisTab(place) {
+// Records this tab's draft key, and returns whether the tab's previous page had the same one.
+function isOfThisTab(draftKey) {
   try {
-    const before = sessionStorage.getItem(PREFIX);
-    sessionStorage.setItem(PREFIX, place);
-    return before === place;
+    const previousKey = sessionStorage.getItem(PREFIX);
+    sessionStorage.setItem(PREFIX, draftKey);
+    return previousKey === draftKey;
   } catch {
     return false;
   }
 }
 
-function moveAway(form) {
-  const word = [...crypto.getRandomValues(new Uint8Array(8))]
+// Gives the form a new draft key with the same purpose, so that it overwrites no other window's draft.
+function useNewKey(form) {
+  const randomId = [...crypto.getRandomValues(new Uint8Array(8))]
     .map((byte) => byte.toString(16).padStart(2, "0"))
     .join("");
-  form.elements.draft.value = `${purposeOf(form.elements.draft.value)} ${word}`;
+  form.elements.draft.value = `${purposeOf(form.elements.draft.value)} ${randomId}`;
   isOfThisTab(form.elements.draft.value);
-  take(form.elements.draft.value);
+  tryLock(form.elements.draft.value);
 }
 
-const known = new WeakSet();
+const watchedForms = new WeakSet();
 
+// Begins to save a form's drafts, and to hold the form back until the peer answers.
 function keep(form) {
-  if (known.has(form)) return;
-  known.add(form);
+  if (watchedForms.has(form)) return;
+  watchedForms.add(form);
   const state = form.querySelector("[data-draft-state]");
   const notice = form.querySelector("[data-held]");
-  let kept = JSON.stringify(wordsOf(form).map(({ defaultValue }) => defaultValue));
+  let savedText = JSON.stringify(textFieldsOf(form).map(({ defaultValue }) => defaultValue));
   let timer = null;
   let isSettled = false;
   let isSent = false;
-  let isGiving = false;
+  let isSendingDraft = false;
   let held = null; // {button, unmark} while the form waits for the peer
-  let last = settle(); // steps run one at a time
+  let lastStep = claimDraft(); // steps run one at a time
 
-  async function settle() {
-    const place = form.elements.draft.value;
-    const isOwn = isOfThisTab(place);
+  // Resolves once this window has the lock of its draft, or has given up waiting and begun a new draft.
+  async function claimDraft() {
+    const draftKey = form.elements.draft.value;
+    const isOwn = isOfThisTab(draftKey);
     // A busy browser is slow to grant a free lock, so a timeout does not prove that it is held.
-    if (await take(place)) return (isSettled = true);
+    if (await tryLock(draftKey)) return (isSettled = true);
     return new Promise((resolve) => {
       const late = setTimeout(() => resolve(beginAnew(isOwn)), isOwn ? OWN_LOCK_MS : LOCK_MS);
-      hold(place, () => {
+      awaitLock(draftKey, () => {
         clearTimeout(late);
         resolve();
         if (!isSettled) return (isSettled = true);
@@ -188,54 +197,56 @@ function keep(form) {
   function beginAnew(isOwn) {
     // The text stays where empty would mean "no name", and in a duplicated tab.
     const isNew = form.elements.text && !form.dataset.drafts && !isOwn && !isTouched(form);
-    if (isNew) for (const field of wordsOf(form)) field.value = field.defaultValue = "";
+    if (isNew) for (const field of textFieldsOf(form)) field.value = field.defaultValue = "";
     tellRenewed(form);
-    kept = isTouched(form) ? null : textOf(form);
+    savedText = isTouched(form) ? null : textOf(form);
     isSettled = true;
-    moveAway(form);
+    useNewKey(form);
   }
 
   // If a step fails, a form that waits is sent as it would be without this module.
-  const inTurn = (step) => (last = last.then(step).catch(() => setTimeout(sendHeld)));
+  const inTurn = (step) => (lastStep = lastStep.then(step).catch(() => setTimeout(sendHeld)));
   const soon = (step, after_ms) => (timer ??= setTimeout(() => ((timer = null), inTurn(step)), after_ms));
 
-  async function copy() {
+  async function storeCopy() {
     const [text, body, key] = [textOf(form), bodyOf(form), keyOf(form)];
     const stored = isSealed(form) ? await seal(body).catch(() => null) : body;
     const isHere = stored !== null && remember(key, stored);
     return { text, body, key, stored, isHere };
   }
 
-  async function give() {
-    isGiving = true;
-    const { text, body, key, stored, isHere } = await copy();
+  // Saves the draft and shows its state. Returns whether the peer has accepted it, or null if it does not
+  // respond.
+  async function sendDraft() {
+    isSendingDraft = true;
+    const { text, body, key, stored, isHere } = await storeCopy();
     const response = isAway ? null : await send(form, body);
-    isGiving = false;
-    const isKept = response && response.ok;
-    if (isKept) {
-      kept = text;
+    isSendingDraft = false;
+    const isSaved = response && response.ok;
+    if (isSaved) {
+      savedText = text;
       forget(key, stored);
     }
-    const why =
+    const reason =
       response?.status === 401 ? "out" : response && new Blob([text]).size > DRAFT_BYTES_MAX ? "long" : "here";
-    if (state) state.textContent = isKept ? state.dataset.kept : isHere ? state.dataset[why] : state.dataset.lost;
-    return isKept;
+    if (state) state.textContent = isSaved ? state.dataset.kept : isHere ? state.dataset[reason] : state.dataset.lost;
+    return isSaved;
   }
 
   async function save() {
-    if (!isSent && textOf(form) !== kept && (await give()) === null) soon(save, RETRY_MS);
+    if (!isSent && textOf(form) !== savedText && (await sendDraft()) === null) soon(save, RETRY_MS);
   }
 
   // Sends the form once the peer has the draft, so that a lost response loses nothing.
-  async function pass() {
+  async function sendWhenSaved() {
     if (isSent) return;
     if (held === null) return save();
-    const isUnsent = (await give()) === null;
+    const isUnsent = (await sendDraft()) === null;
     if (held === null) return;
     const isNews = isUnsent && notice.hidden;
     notice.hidden = !isUnsent;
     if (isNews) notice.scrollIntoView({ block: "center" });
-    if (isUnsent) return soon(pass, RETRY_MS);
+    if (isUnsent) return soon(sendWhenSaved, RETRY_MS);
     sendHeld();
   }
 
@@ -254,10 +265,10 @@ function keep(form) {
   }
 
   form.addEventListener("input", ({ target }) => {
-    if (target.matches("select, [type=checkbox], [type=radio]")) kept = null;
+    if (target.matches("select, [type=checkbox], [type=radio]")) savedText = null;
     isSent = false;
     release();
-    if (isGiving) copy(); // on a silent line, the next turn is half a minute away
+    if (isSendingDraft) storeCopy(); // on a silent line, the next turn is half a minute away
     soon(save, SAVE_MS);
   });
   form.addEventListener("submit", (event) => {
@@ -267,14 +278,14 @@ function keep(form) {
     timer = null;
     held?.unmark();
     held = { button: event.submitter, unmark: markWaiting(form, event.submitter, release) };
-    inTurn(pass);
+    inTurn(sendWhenSaved);
   });
   notice.querySelector("[data-release]").addEventListener("click", release);
 
   document.addEventListener("visibilitychange", () => document.hidden && inTurn(save));
   addEventListener("pagehide", () => {
-    if (isSent || textOf(form) === kept) return;
-    if (!isSettled) moveAway(form);
+    if (isSent || textOf(form) === savedText) return;
+    if (!isSettled) useNewKey(form);
     if (!isSealed(form)) remember(keyOf(form), bodyOf(form));
     navigator.sendBeacon(withOwner(pathOf(form)), new URLSearchParams(bodyOf(form)));
   });
@@ -282,7 +293,7 @@ function keep(form) {
     if (!persisted) return;
     // The user has come back to this page, and may have continued its draft elsewhere meanwhile.
     isSent = false;
-    moveAway(form);
+    useNewKey(form);
   });
   if (isTouched(form)) soon(save, SAVE_MS);
 }

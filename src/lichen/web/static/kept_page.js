@@ -1,5 +1,5 @@
-// A kept page, which worker.js shows in place of one that cannot be fetched. It says how old it is,
-// and gives way to the real page once the peer answers and nothing would be lost.
+// A kept page, which worker.js shows in place of one that cannot be fetched. Its notice #kept says how old it
+// is. It gives way to the real page once the peer answers and nothing would be lost.
 
 import { renewKept } from "./kept_renewal.js";
 import { readIndex } from "./kept_store.js";
@@ -17,9 +17,9 @@ const DAY = { weekday: "short", day: "numeric", month: "short" };
 const notice = document.getElementById("kept");
 const asOf = notice.querySelector("time");
 const { lang } = document.documentElement;
-const locale = navigator.languages.find((each) => each.startsWith(lang)) ?? lang;
+const locale = navigator.languages.find((language) => language.startsWith(lang)) ?? lang;
 const reloadCount = history.state?.reloadCount ?? 0;
-// The peer has written the others as "5 min", which is long past.
+// The peer has written the times with data-ago in the form "5 min", which is long past.
 const times = [asOf, ...document.querySelectorAll("time[data-ago]")];
 let timer = null;
 
@@ -33,7 +33,8 @@ function showTime(element) {
   element.textContent = isToday ? time : earlier;
 }
 
-// The page itself has only the time of its last change.
+// Shows when the peer last confirmed the page, from the index. The page itself has only the time of its last
+// change.
 async function showAge() {
   const { at } = (await readIndex(owner)).pages[location.pathname + location.search];
   asOf.dateTime = new Date(at).toISOString();
@@ -47,6 +48,7 @@ function renewIds() {
   }
 }
 
+// Replaces the pictures with stand-ins, since only static files are kept with a page.
 function replacePictures() {
   for (const picture of document.querySelectorAll("img:not([src^='/static/'])")) {
     const isFace = picture.matches(".ava") || !picture.closest(".photo, .voice");

@@ -1,4 +1,4 @@
-// Brings the kept pages up to date with the list of web/kept_pages.py.
+// Brings the kept pages up to date with the list of web/kept_pages.py. kept_store.js describes their index.
 //
 // A page is stored after its static files, and the index after each page. So a renewal that breaks
 // off leaves whole pages, and the next one continues it.
@@ -14,18 +14,19 @@ const LINKED = ":is(link, use)[href^='/static/'], :is(script, img)[src^='/static
 const STATIC_FOLDER = /\/static\/\w+\//;
 
 let running = Promise.resolve();
-let next = null;
+let queuedRenewal = null;
 
 // Resolves to whether all pages are up to date. Calls during a renewal share one that follows it.
 export function renewKept() {
-  next ??= running.then(() => {
-    next = null;
+  queuedRenewal ??= running.then(() => {
+    queuedRenewal = null;
     return renew().catch(() => false);
   });
-  running = next;
-  return next;
+  running = queuedRenewal;
+  return queuedRenewal;
 }
 
+// Renews now, every minute while the page is visible, and after events that may have changed a page.
 export function keepRenewing() {
   let timer = null;
 
@@ -57,7 +58,7 @@ async function renew() {
   await dropUnlisted(cache, index, list);
   const files = new Set();
   let isComplete = true;
-  for (const path of list.paths.filter((each) => index.pages[each]?.state !== list.state)) {
+  for (const path of list.paths.filter((listedPath) => index.pages[listedPath]?.state !== list.state)) {
     const page = await ask(path, { headers: { "kept-version": index.pages[path]?.version ?? "none" } });
     if (!page || !(await readIndex(owner))) return false;
     if (page.ok)
@@ -75,9 +76,10 @@ function drop(cache, index, path) {
   return cache.delete(path);
 }
 
-// Any page may show something of a circle that the owner is no longer in.
+// Deletes the pages that are not listed or not whole, and notes which others are still current. After the
+// owner has left a circle it deletes all, since any page may show something of that circle.
 async function dropUnlisted(cache, index, { circles, paths, state }) {
-  const hasLeft = index.circles.some((each) => !circles.includes(each));
+  const hasLeft = index.circles.some((circle) => !circles.includes(circle));
   const stored = (await cache.keys()).map(({ url }) => url.slice(location.origin.length));
   const pages = stored.filter((path) => path !== INDEX && !STATIC_FOLDER.test(path));
   for (const path of new Set([...pages, ...Object.keys(index.pages)])) {
@@ -90,13 +92,14 @@ async function dropUnlisted(cache, index, { circles, paths, state }) {
   await writeIndex(cache, index);
 }
 
-// Returns what the index notes of a response. It has no text if the stored page is still the same.
+// Stores a page with its static files, whose paths it adds to `files`. Returns the page's {version} or
+// {location} for the index. The response has no text if the stored page is still the same.
 async function storePage(cache, path, response, files) {
   if (response.headers.has("kept-location")) return { location: response.headers.get("kept-location") };
   if (response.status === 200) {
     const page = new DOMParser().parseFromString(await response.clone().text(), "text/html");
     const links = [...page.querySelectorAll(LINKED)].map(
-      (each) => each.getAttribute("href") ?? each.getAttribute("src"),
+      (element) => element.getAttribute("href") ?? element.getAttribute("src"),
     );
     await Promise.all(links.map((link) => storeFile(cache, link.split("#")[0], files)));
     await cache.put(path, response);
@@ -104,6 +107,7 @@ async function storePage(cache, path, response, files) {
   return { version: response.headers.get("kept-version") };
 }
 
+// Deletes the static files that are not in the same version's folder as `currentFile`.
 async function dropOtherVersions(cache, currentFile) {
   const [current] = currentFile.match(STATIC_FOLDER);
   for (const { url } of await cache.keys()) {

@@ -16,7 +16,7 @@ export const INDEX = "/-/kept";
 
 export const writeIndex = (cache, index) => cache.put(INDEX, new Response(JSON.stringify(index)));
 
-// Returns nothing if this owner has not agreed.
+// Returns the index, or undefined if this owner has not agreed to keep pages.
 export async function readIndex(owner) {
   return (await caches.match(INDEX, { cacheName: KEPT_PREFIX + owner }))?.json();
 }

@@ -1,4 +1,6 @@
-// The switch of web/kept.html. On the offline page it works without the peer.
+// The switch #keeping of web/kept.html, which turns kept pages on and off. On the offline page it works
+// without the peer. A part with data-when is shown in the states that it lists: off, busy, on, behind (turned
+// on, but not up to date) or unable.
 
 import { readIndex, startKeeping, stopKeeping } from "./kept_store.js";
 import { ownerOfCopy } from "./offline_copy.js";
@@ -7,14 +9,15 @@ import { owner as pageOwner } from "./outbox_store.js";
 const section = document.getElementById("keeping");
 let state = null;
 
-function show(next) {
-  state = next;
+function show(newState) {
+  state = newState;
   section.hidden = false;
   for (const part of section.querySelectorAll("[data-when]")) {
     part.hidden = !part.dataset.when.split(" ").includes(state);
   }
 }
 
+// Returns whose pages are to be kept. Falsy if there is no service worker to show them, or no owner is known.
 async function findOwner() {
   if (!pageOwner) return ownerOfCopy();
   await (

@@ -2,6 +2,7 @@
 //
 // j and k move the focus over articles and list items. Within the focused one, o, r and l click the
 // element that has that letter as its data-key.
+// g followed by a letter opens the destination with that data-key in the dialog of web/keys.html.
 
 import { spellings, typedSpellings } from "./search_keys.js";
 
@@ -11,7 +12,7 @@ const TYPED_IN = "textarea, select, input:not([type=checkbox], [type=radio], [ty
 
 const dialog = document.importNode(document.querySelector("[data-keys]").content.firstElementChild, true);
 const field = dialog.querySelector("input");
-const places = [...dialog.querySelectorAll("[data-key]")];
+const destinations = [...dialog.querySelectorAll("[data-key]")];
 const search = dialog.querySelector("[data-search]");
 
 const isShown = (element) => element.checkVisibility?.() ?? element.offsetParent !== null;
@@ -19,7 +20,8 @@ const isItem = (element) => element.matches("article") || !element.querySelector
 const composer = () => document.querySelector("main .composer textarea");
 const current = () => document.activeElement.closest(ITEMS);
 
-// Starts from the focus if it is visible, otherwise from the scroll position.
+// Moves the focus to the next (1) or previous (-1) item. Starts from the focus if it is visible, otherwise
+// from the scroll position.
 function move(step) {
   const items = [...document.querySelectorAll(ITEMS)].filter(isItem).filter(isShown);
   const edge = parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop);
@@ -49,7 +51,7 @@ function reply() {
   else if (current()?.matches(".msg")) linkOf(current())?.click();
 }
 
-function find() {
+function focusSearch() {
   const box = [...document.querySelectorAll("input[type=search]")].filter(isShown).at(-1);
   if (!box) return location.assign("/search");
   box.focus();
@@ -58,24 +60,24 @@ function find() {
 
 function show(focused) {
   field.value = "";
-  narrow();
+  filterDestinations();
   document.body.append(dialog);
   dialog.showModal();
   focused?.focus();
 }
 
-function narrow() {
+function filterDestinations() {
   const typed = field.value.trim();
   const beginnings = typedSpellings(typed);
   const isWanted = (name) => beginnings.some((beginning) => name.startsWith(beginning));
-  for (const place of places) place.hidden = !spellings(place.firstChild.text).some(isWanted);
+  for (const destination of destinations) destination.hidden = !spellings(destination.firstChild.text).some(isWanted);
   search.hidden = !typed;
   search.firstChild.search = new URLSearchParams({ q: typed });
   dialog.querySelector("[data-others]").hidden = Boolean(typed);
 }
 
 const offered = () => [...dialog.querySelectorAll("[data-places] > :not([hidden]) > a")];
-field.addEventListener("input", narrow);
+field.addEventListener("input", filterDestinations);
 field.form.addEventListener("submit", (event) => {
   event.preventDefault();
   offered()[0].click();
@@ -89,29 +91,30 @@ dialog.addEventListener("keydown", (event) => {
   stops.at((stops.indexOf(event.target) + step) % stops.length).focus();
 });
 
-let goesUntil = 0;
+let secondKeyUntil = 0;
 const ACTS = {
   j: () => move(1),
   k: () => move(-1),
   o: () => (document.activeElement.closest("[rel=next]") ?? linkOf(current()))?.click(),
   r: reply,
   l: () => current()?.querySelector("[data-key=l]")?.click(),
-  g: () => (goesUntil = performance.now() + SECOND_KEY_MS),
-  "/": find,
+  g: () => (secondKeyUntil = performance.now() + SECOND_KEY_MS),
+  "/": focusSearch,
   "?": show,
 };
 
+// Returns the function that a key press calls for. Falsy if it is no shortcut.
 function actOf(event) {
   // On a keyboard for another script, the position of the key counts.
   const key = /^[^\0-\u024f]$/.test(event.key) ? event.code.replace("Key", "").toLowerCase() : event.key;
   if (event.repeat && key !== "j" && key !== "k") return null;
-  const goes = performance.now() < goesUntil;
-  goesUntil = 0;
+  const isSecondKey = performance.now() < secondKeyUntil;
+  secondKeyUntil = 0;
   if (event.altKey) return null;
   if (event.ctrlKey || event.metaKey) return key === "k" && !event.shiftKey ? () => show(field) : null;
-  if (!goes) return ACTS[key];
-  const place = places.find(({ dataset }) => dataset.key === key);
-  return place && (() => location.assign(place.firstChild.href));
+  if (!isSecondKey) return ACTS[key];
+  const destination = destinations.find(({ dataset }) => dataset.key === key);
+  return destination && (() => location.assign(destination.firstChild.href));
 }
 
 document.addEventListener("keydown", (event) => {

@@ -1,6 +1,6 @@
 // Asks before the user leaves a page that holds something unsent.
 //
-// iOS never shows the browser's own question, so links and forms ask as well.
+// iOS never shows the browser's own question, so links and forms ask as well, with the text in data-leaving.
 
 import { isFormAway, isLinkAway } from "./navigation.js";
 import { textsOf } from "./sent_form.js";
@@ -26,7 +26,8 @@ export function askBeforeLeaving(discard) {
   };
 }
 
-// The same for a form that waits to be sent. Its button shows that meanwhile.
+// Like `askBeforeLeaving`, for a form that waits to be sent. Its button is marked as busy meanwhile. If the
+// page is left, a note remains for a later page; see unsent_notes.js.
 export function markWaiting(form, button, discard) {
   const stopAsking = askBeforeLeaving(discard);
   const texts = textsOf(form, button);

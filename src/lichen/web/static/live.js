@@ -34,32 +34,34 @@ import { openStream, poll, startPolling } from "./updates.js";
 
 const watched = (within = document) => within.querySelectorAll("[data-watch]");
 
-function eachAsked() {
+// Returns one watch for each name in data-each, with the ids of all its elements.
+function sharedWatches() {
   const ids = {};
   for (const { dataset } of document.querySelectorAll("[data-each]")) (ids[dataset.each] ??= []).push(dataset.id);
   return Object.entries(ids).map(([name, of]) => `${name}?of=${[...new Set(of)].join(",")}`);
 }
 
-const allAsked = () => [...watched()].map((element) => element.dataset.watch).concat(eachAsked());
+const allWatches = () => [...watched()].map((element) => element.dataset.watch).concat(sharedWatches());
 
 const POLLING_MS = 300_000; // then a stream is tried again
 const RETRY_MS_MAX = 30_000;
 let line = null; // the stream, or the polling
-let questions = new Set(); // the watches of the line
+let lineWatches = new Set(); // the watches of the line
 let isPolling = false;
 let retryMs = RETRY_MS;
 let retry = null;
 
+// Returns the page's watches, notes them as those of the line, and forgets the results of all others.
 function takeWatches() {
-  questions = new Set(allAsked());
-  for (const watch of answers.keys()) if (!questions.has(watch)) answers.delete(watch);
-  return [...questions];
+  lineWatches = new Set(allWatches());
+  for (const watch of answers.keys()) if (!lineWatches.has(watch)) answers.delete(watch);
+  return [...lineWatches];
 }
 
 function openLine() {
   if (line !== null || document.hidden || isAway || takeWatches().length === 0) return;
   clearTimeout(retry);
-  line = (isPolling ? startPolling : openStream)({ takeWatches, hear: hearFromLine, lose });
+  line = (isPolling ? startPolling : openStream)({ takeWatches, hear: hearFromLine, lose: recoverLine });
 }
 
 function hearFromLine(update) {
@@ -67,15 +69,16 @@ function hearFromLine(update) {
   hear(update);
 }
 
-// A watch sends only changes, so new elements get its last result from here.
+// Subscribes newly added elements. A watch sends only changes, so they get its last result from here.
 function adopt({ target }) {
   if (line === null) return openLine();
-  for (const watch of questions) if (answers.has(watch)) show(watch, answers.get(watch), target);
+  for (const watch of lineWatches) if (answers.has(watch)) show(watch, answers.get(watch), target);
   line?.renew();
 }
 
-// Reopens a broken line until it works, unless this browser is signed out.
-async function lose(isBlocked) {
+// Reopens a broken line until it works, unless this browser is signed out. `isBlocked` means that no stream
+// got through, so polling takes over if the peer answers.
+async function recoverLine(isBlocked) {
   closeLine();
   const response = await probe();
   if (response?.status === 401) return;
@@ -105,16 +108,16 @@ function reopenLine() {
 }
 
 // A connection that died during sleep or with the previous network reports no error.
-function doubt() {
+function recheckLine() {
   reopenLine();
   probe();
 }
 
 // A browser has six connections to a peer for all its tabs, and a stream takes one. So a hidden tab
 // closes its stream, and gets the current state when it is visible again.
-document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : doubt()));
-addEventListener("online", doubt);
-addEventListener("offline", doubt);
+document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : recheckLine()));
+addEventListener("online", recheckLine);
+addEventListener("offline", recheckLine);
 addEventListener("pagehide", closeLine);
 addEventListener("pageshow", openLine);
 document.addEventListener("inserted", adopt);
@@ -123,7 +126,7 @@ document.addEventListener("DOMContentLoaded", adopt);
 document.addEventListener("peer", () => {
   reopenLine();
   const state = document.querySelector(".bar-state");
-  if (isAway && state) say(state, { text: state.dataset.gone, mood: "off" });
+  if (isAway && state) showAnswer(state, { text: state.dataset.gone, mood: "off" });
 });
 
 // The number of unread things in the title: the sum of these watches.
@@ -133,17 +136,17 @@ const RECOUNT_MS = 60_000;
 const RECOUNT_HIDDEN_MS = 10_000; // browsers stretch this to a minute after a while
 
 function unreadLabel() {
-  const sum = Object.values(unread).reduce((one, other) => one + other);
+  const sum = Object.values(unread).reduce((total, number) => total + number);
   return sum ? `(${sum > 99 ? "99+" : sum}) ` : "";
 }
 
-function count(watch, number) {
+function setUnread(watch, number) {
   const rest = document.title.slice(unreadLabel().length);
   unread[watch] = number;
   document.title = unreadLabel() + rest;
 }
 
-// Asks once, for a hidden tab, and because a reminder becomes due without a message.
+// Polls once for the unread counts. A hidden tab has no line, and a reminder becomes due without a message.
 async function recount() {
   const watches = Object.keys(unread);
   if (watches.length === 0 || isAway) return;
@@ -162,7 +165,7 @@ const answers = new Map();
 
 function hear({ watch, answer }) {
   answers.set(watch, answer);
-  if (watch in unread) count(watch, answer);
+  if (watch in unread) setUnread(watch, answer);
   show(watch, answer, document);
 }
 
@@ -170,48 +173,48 @@ function show(watch, answer, within) {
   for (const element of watched(within)) {
     if (element.dataset.watch !== watch || !announce(element, answer)) continue;
     if ("refresh" in element.dataset) refresh(element, answer.version);
-    else keepSteady(() => say(element, answer));
+    else keepSteady(() => showAnswer(element, answer));
   }
   for (const element of within.querySelectorAll("[data-each]")) {
-    if (watch.startsWith(`${element.dataset.each}?`)) settle(element, answer[element.dataset.id]);
+    if (watch.startsWith(`${element.dataset.each}?`)) showResultForId(element, answer[element.dataset.id]);
   }
 }
 
-function settle(element, told) {
-  if (told === undefined || !announce(element, told)) return;
-  if (told?.type) return element.replaceWith(fileFrom(element.dataset, told));
-  if (told === null && !element.dataset.settled) return element.remove();
-  (element.querySelector("[data-text]") ?? element).textContent = told?.text ?? element.dataset.settled;
-  const more = element.querySelector("[data-title]");
-  if (more) more.textContent = told?.title ?? "";
-  else element.title = told?.title ?? "";
-  const shown = told?.mark ?? told?.state;
-  for (const part of element.querySelectorAll("[data-state]")) part.hidden = part.dataset.state !== shown;
-  if (!told?.mayChange) delete element.dataset.each;
+function showResultForId(element, answer) {
+  if (answer === undefined || !announce(element, answer)) return;
+  if (answer?.type) return element.replaceWith(fileFrom(element.dataset, answer));
+  if (answer === null && !element.dataset.settled) return element.remove();
+  (element.querySelector("[data-text]") ?? element).textContent = answer?.text ?? element.dataset.settled;
+  const titlePart = element.querySelector("[data-title]");
+  if (titlePart) titlePart.textContent = answer?.title ?? "";
+  else element.title = answer?.title ?? "";
+  const stateName = answer?.mark ?? answer?.state;
+  for (const part of element.querySelectorAll("[data-state]")) part.hidden = part.dataset.state !== stateName;
+  if (!answer?.mayChange) delete element.dataset.each;
 }
 
 // The element for a file that has arrived: a picture, a player or a download link.
 function fileFrom({ src, label, embedded }, { type, isTall }) {
   const tag = embedded !== undefined && { image: "img", audio: "audio", video: "video" }[type.split("/")[0]];
-  const made = document.createElement(tag || "a");
+  const element = document.createElement(tag || "a");
   if (tag === "img") {
-    Object.assign(made, { src: `${src}${src.includes("?") ? "&" : "?"}preview=1`, alt: label });
+    Object.assign(element, { src: `${src}${src.includes("?") ? "&" : "?"}preview=1`, alt: label });
     const link = Object.assign(document.createElement("a"), { className: "photo", href: src });
     if (!label) link.setAttribute("aria-label", document.querySelector("[data-viewer]")?.dataset.viewer ?? "");
-    link.append(made);
+    link.append(element);
     if (!isTall) return link;
     const frame = Object.assign(document.createElement("span"), { className: "tall", tabIndex: 0 });
     frame.append(link);
     return frame;
   }
   if (tag) {
-    made.setAttribute("aria-label", label);
-    return Object.assign(made, { src, controls: true, preload: src.includes("unbox=") ? "none" : "metadata" });
+    element.setAttribute("aria-label", label);
+    return Object.assign(element, { src, controls: true, preload: src.includes("unbox=") ? "none" : "metadata" });
   }
-  return Object.assign(made, { href: src, textContent: label, className: "file", download: label });
+  return Object.assign(element, { href: src, textContent: label, className: "file", download: label });
 }
 
-function say(element, answer) {
+function showAnswer(element, answer) {
   if (typeof answer === "number") {
     element.hidden = answer === 0;
     element.textContent = answer > 99 ? "99+" : answer;
@@ -246,7 +249,9 @@ function partsOf(element) {
   return parts.length > 0 ? parts : [element];
 }
 
-// One request at a time for an element, so that an older answer never replaces a newer one.
+// Fetches an element with data-refresh again, unless it has this version. An empty data-version marks one
+// that is still out of date. One request at a time for an element, so that an older answer never replaces a
+// newer one.
 async function refresh(element, version) {
   const { id, dataset } = element;
   newest.set(id, version);
@@ -258,7 +263,7 @@ async function refresh(element, version) {
   const page = new DOMParser().parseFromString(text, "text/html");
   dataset.version = page.getElementById(id)?.dataset.version ?? "";
   dropRepeatedRows(element, page);
-  const asked = `${allAsked()}`;
+  const watchesBefore = `${allWatches()}`;
   keepSteady(() => {
     for (const part of partsOf(element)) {
       const renewed = page.getElementById(part.id);
@@ -268,16 +273,17 @@ async function refresh(element, version) {
       else replace(part, renewed);
     }
   });
-  if (asked !== `${allAsked()}`) reopenLine();
-  const shown = document.getElementById(id);
-  if (newest.get(id) !== version && shown?.matches("[data-refresh]")) refresh(shown, newest.get(id));
+  if (watchesBefore !== `${allWatches()}`) reopenLine();
+  const current = document.getElementById(id);
+  if (newest.get(id) !== version && current?.matches("[data-refresh]")) refresh(current, newest.get(id));
 }
 
-// A steady element stays when the peer has moved its subject to a list, such as a question that closed.
+// Removes the rows of the fetched `page` that repeat a steady element. Such an element stays when the peer
+// has moved its subject to a list, as for a question that closed.
 function dropRepeatedRows(element, page) {
-  const shown = new Set([...element.querySelectorAll("[data-steady]")].map(({ dataset }) => dataset.id));
+  const steadyIds = new Set([...element.querySelectorAll("[data-steady]")].map(({ dataset }) => dataset.id));
   for (const row of page.querySelectorAll("[data-row-of]")) {
-    if (!shown.has(row.dataset.rowOf)) continue;
+    if (!steadyIds.has(row.dataset.rowOf)) continue;
     const section = row.closest("section");
     row.remove();
     if (section && !section.querySelector("li")) section.remove();
@@ -292,7 +298,7 @@ function replace(part, renewed) {
   if (part.matches("[data-refresh]")) renewed.querySelectorAll("[data-steady]").forEach(markMoved);
   // A watch sends only changes, so a notice that one has revealed would be hidden again.
   for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
-    if (answers.get(notice.dataset.watch)) say(notice, answers.get(notice.dataset.watch));
+    if (answers.get(notice.dataset.watch)) showAnswer(notice, answers.get(notice.dataset.watch));
   }
 }
 

@@ -1,4 +1,6 @@
-// Invites: copy or print a link, open ssb: links here, follow a wait or a slow form. All optional.
+// Optional aids on the pages of invites, and on others with the same markup. Buttons copy a link (data-copy),
+// print (data-print), or make ssb: links open here (data-handle-links). A notice with data-waiting follows a
+// wait, and a slow form shows its data-busy on its button.
 
 import { unlessLeaving } from "./navigation.js";
 

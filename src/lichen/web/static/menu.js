@@ -1,7 +1,7 @@
 // Opens the menu behind a link with data-menu in place. Without this module it is a page of its own.
 //
 // The entries are the element .menu of that page, so a page of many messages carries none of them.
-// A form with data-done closes the menu and reports that text; any other shows the menu again.
+// A button with data-done closes the menu and reports that text; any other shows the menu again.
 
 import { formData } from "./compat.js";
 import { ask } from "./reach.js";
@@ -15,10 +15,10 @@ let opener = null;
 let isBusy = false;
 let timer = null;
 
-function tell(textContent) {
+function showToast(textContent) {
   clearTimeout(timer);
   Object.assign(toast, { textContent, className: textContent ? "toast" : "vh" });
-  if (textContent) timer = setTimeout(tell, TOLD_MS, "");
+  if (textContent) timer = setTimeout(showToast, TOLD_MS, "");
 }
 
 // Returns the response page, or null if the peer does not respond or is still being asked.
@@ -35,7 +35,8 @@ async function load(...request) {
 
 const entries = () => [...dialog.querySelectorAll(".menu-item")];
 
-// Below the link if there is space, else as far down as it fits. On a phone it is at the bottom.
+// Puts the menu below its link if there is space, else as far down as it fits. On a phone it is at the
+// bottom.
 function position() {
   const { left, right, bottom } = opener.getBoundingClientRect();
   const { offsetWidth, offsetHeight } = dialog;
@@ -48,7 +49,7 @@ function position() {
 }
 
 async function open(link) {
-  if (!toast.isConnected) (tell(""), document.body.append(toast));
+  if (!toast.isConnected) (showToast(""), document.body.append(toast));
   const loaded = await load(link.href, { cache: "no-store" });
   const menu = loaded?.page.querySelector(".menu");
   if (!menu) return loaded && location.assign(link.href); // the session has ended, for example
@@ -61,7 +62,7 @@ async function open(link) {
 
 function finish(text) {
   dialog.close();
-  tell(text);
+  showToast(text);
 }
 
 dialog.addEventListener("submit", async (event) => {
@@ -75,28 +76,28 @@ dialog.addEventListener("submit", async (event) => {
     dialog.replaceChildren(page.querySelector(".menu"));
     dialog.querySelector("[open] .input")?.focus();
   } else {
-    const why = page.querySelector("main [role=alert]");
-    if (!why) return location.assign(opener.href);
+    const alert = page.querySelector("main [role=alert]");
+    if (!alert) return location.assign(opener.href);
     dialog.querySelector(".unsent")?.remove();
-    form.after(Object.assign(document.createElement("p"), { className: "unsent", textContent: why.textContent }));
+    form.after(Object.assign(document.createElement("p"), { className: "unsent", textContent: alert.textContent }));
     form.nextElementSibling.setAttribute("role", "alert");
   }
   position();
 });
 dialog.addEventListener("click", ({ target }) => {
-  const copied = target.closest("summary[data-copies]")?.dataset;
+  const copyEntry = target.closest("summary[data-copies]")?.dataset;
   // If the browser refuses, the entry has opened and shows the link.
-  if (copied)
-    navigator.clipboard?.writeText(copied.copies).then(
-      () => finish(copied.done),
+  if (copyEntry)
+    navigator.clipboard?.writeText(copyEntry.copies).then(
+      () => finish(copyEntry.done),
       () => null,
     );
   else if (target === dialog || target.closest("a")) dialog.close();
 });
 dialog.addEventListener("keydown", (event) => {
-  const [items, place] = [entries(), entries().indexOf(event.target)];
-  const next = { ArrowDown: place + 1, ArrowUp: place - 1, Home: 0, End: -1 }[event.key];
-  if (next === undefined || place < 0) return;
+  const [items, index] = [entries(), entries().indexOf(event.target)];
+  const next = { ArrowDown: index + 1, ArrowUp: index - 1, Home: 0, End: -1 }[event.key];
+  if (next === undefined || index < 0) return;
   event.preventDefault();
   items.at(next % items.length).focus();
 });

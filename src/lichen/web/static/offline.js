@@ -1,5 +1,5 @@
-// The offline page. It stands at the address of the page that was wanted, and reloads once the peer
-// answers. Its states are those of reach.js.
+// The offline page, web/offline.html. It stands at the address of the page that was wanted, and reloads once
+// the peer answers. The notice #reach has a text for "trying", and for the states of reach.js that apply.
 
 import { unlessLeaving } from "./navigation.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
@@ -47,13 +47,15 @@ function checkNow() {
   check();
 }
 
-// If the address is that of a download, this page stays. So nothing is tried after this.
+// Loads the wanted page; `count` is the number of automatic attempts so far. If the address is that of a
+// download, this page stays. So nothing is tried after this.
 function reload(count) {
   stop();
   removeEventListener("online", checkNow);
   document.removeEventListener("visibilitychange", checkNow);
   show("trying");
   history.replaceState({ reloadCount: count }, "");
+  // The message tells worker.js not to give up on this request.
   navigator.serviceWorker?.controller?.postMessage({ retry: location.pathname });
   if (location.pathname === "/-/offline") location.replace("/");
   else location.reload();

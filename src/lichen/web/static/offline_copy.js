@@ -20,17 +20,18 @@ const pathsIn = (text, pattern, base) =>
 // Deletes all copies and kept pages but those of an owner, if one is given.
 export async function deleteCopies(owner) {
   for (const name of await caches.keys()) {
-    const prefix = [PREFIX, KEPT_PREFIX].find((each) => name.startsWith(each));
+    const prefix = [PREFIX, KEPT_PREFIX].find((candidate) => name.startsWith(candidate));
     if (prefix && name !== prefix + owner) await caches.delete(name);
   }
 }
 
-// The offline page itself does not say whose it is.
+// Returns the owner of the stored offline page, from its cache's name. The page itself does not say whose it
+// is.
 export const ownerOfCopy = async () =>
   (await caches.keys()).find((name) => name.startsWith(PREFIX))?.slice(PREFIX.length);
 
-// `ask` fetches as the owner. The cache is opened first: if a sign-out deletes it meanwhile, what is
-// put into it goes with it.
+// Fetches and stores the offline page. `ask` fetches as the owner. The cache is opened first: if a sign-out
+// deletes it meanwhile, what is put into it goes with it.
 export async function renewCopy(owner, ask) {
   const cacheName = PREFIX + owner;
   hasCopy = (await caches.match(PAGE, { cacheName })) !== undefined;
@@ -65,5 +66,7 @@ export async function storeFile(files, path, needed) {
   needed.add(path);
   const find = () => files.match(path, { ignoreVary: true });
   const file = (await find()) ?? (await files.add(path).then(find));
-  await Promise.all(pathsIn(await file.text(), IMPORTED, path).map((each) => storeFile(files, each, needed)));
+  await Promise.all(
+    pathsIn(await file.text(), IMPORTED, path).map((importedPath) => storeFile(files, importedPath, needed)),
+  );
 }

@@ -5,6 +5,8 @@
 //   notes   "key": {owner, key} of whoever is signed in; "drafts OWNER": marks of sent drafts;
 //           "stored OWNER": the ids of the last items; "queue": the id of this outbox;
 //           "unsent OWNER ID": a box of unsent_notes.js
+//
+// A *box* is the {iv, data} that `encrypt` returns.
 
 const TABLES = ["items", "files", "notes"];
 const OPEN_MS_MAX = 10_000; // Safari sometimes never answers
@@ -77,7 +79,7 @@ export async function encrypt(key, bytes) {
 
 export const decrypt = (key, { iv, data }) => crypto.subtle.decrypt({ name: "AES-GCM", iv }, key, data);
 
-// The same for a text in localStorage, which holds no bytes.
+// `encrypt` and `decrypt` for a text in localStorage, which holds no bytes.
 
 export async function encryptText(key, text) {
   const { iv, data } = await encrypt(key, new TextEncoder().encode(text));

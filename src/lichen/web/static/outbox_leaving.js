@@ -13,14 +13,18 @@ const ALLOWED_MS = 10_000; // time for the browser to begin leaving
 
 let allowed = null; // the link or form that the user goes on with
 
-// Returns what happens to the items if this form is sent, or nothing if they are sent as ever.
+// Returns the warning of what happens to the items if this form is sent. Falsy if the form does not affect
+// them.
 function warningOf(form) {
   const { pathname } = new URL(form.getAttribute("action") ?? "", location.href);
+  // A form with the field "others" signs out the other browsers, and not this one.
   if (form.getAttribute("method") !== "post" || form.elements.others) return "";
   if (ENDS_MEMBERSHIP.test(pathname)) return texts.ends;
   return form.dataset.leaves || (("leaves" in form.dataset || CHANGES_USER.test(pathname)) && texts.stays);
 }
 
+// Lists the items in a dialog, and resolves to whether the user leaves anyway. After Escape it never
+// resolves.
 function confirmLeaving(items, warning) {
   const dialog = copyOf("dialog");
   dialog.querySelector("[data-warning]").textContent = warning;
@@ -40,7 +44,8 @@ function confirmLeaving(items, warning) {
   });
 }
 
-async function hold(event, element, warning, proceed) {
+// Stops a link or form until storing has ended. Then calls `proceed`, after asking if items are at stake.
+async function holdAndAsk(event, element, warning, proceed) {
   event.preventDefault();
   event.stopPropagation();
   await stored();
@@ -55,14 +60,14 @@ function checkForm(event) {
   const { target: form, submitter } = event;
   if (event.defaultPrevented || form === allowed) return;
   const warning = warningOf(form);
-  if (warning || needsPage()) hold(event, form, warning, () => submit(form, submitter));
+  if (warning || needsPage()) holdAndAsk(event, form, warning, () => submit(form, submitter));
 }
 
 function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target], [download])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
   if (!link || link === allowed || !isPlain) return;
-  if (link.dataset.leaves || needsPage()) hold(event, link, link.dataset.leaves, () => link.click());
+  if (link.dataset.leaves || needsPage()) holdAndAsk(event, link, link.dataset.leaves, () => link.click());
 }
 
 // Listens after the document's other listeners, which may keep the page from being left.

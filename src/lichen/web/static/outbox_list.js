@@ -1,4 +1,6 @@
-// Shows the items of the outbox with the parts of web/outbox.html. This module needs no network.
+// Shows the items of the outbox with the parts of web/outbox.html: in [data-outbox-list] if the page has one,
+// and for the modules of chats and cards. The list also has the lost notes of unsent_notes.js. This module
+// needs no network.
 
 import { canSend, discard, hasLeft, mayHaveArrived, resend, texts, watch } from "./outbox_store.js";
 import { dismiss } from "./sent_form.js";
@@ -11,6 +13,7 @@ const progress = new Map(); // by the ids of the items with files that this page
 let listed = [];
 let lost = [];
 
+// Whether an item will not be sent by itself.
 export const isStopped = (item) => hasLeft || item.state !== "waiting";
 
 export function copyOf(selector) {
@@ -30,9 +33,11 @@ function stateOf(item) {
 }
 
 const digitsOf = (number) => number.toLocaleString(document.documentElement.lang);
-const countOf = (text, part, item) => text.replace("{all}", digitsOf(item.fileCount)).replace(/{\w+}/, digitsOf(part));
+const countOf = (text, count, item) =>
+  text.replace("{all}", digitsOf(item.fileCount)).replace(/{\w+}/, digitsOf(count));
 const isAllLost = (item) => item.lostCount > 0 && item.lostCount === item.fileCount && !item.fields.text.trim();
 
+// Returns the sentences that tell the user how far an item has got, and why it is not sent.
 export function statusOf(item, isOnItsWay = false) {
   const isSending = isOnItsWay || progress.has(item.id);
   const parts = isSending ? [texts.sending] : [stateOf(item), item.reason];
@@ -44,20 +49,20 @@ export function statusOf(item, isOnItsWay = false) {
 }
 
 function showActions(element, item) {
-  const again = element.querySelector("[data-resend]");
-  const anyway = element.querySelector("[data-consent]");
-  const drop = element.querySelector("[data-discard]");
+  const resendButton = element.querySelector("[data-resend]");
+  const consentButton = element.querySelector("[data-consent]");
+  const discardButton = element.querySelector("[data-discard]");
   const isBetterDropped = isStopped(item) && Boolean(item.row || item.isNote || mayHaveArrived(item));
-  again.hidden = !isStopped(item) || !canSend || Boolean(item.isFinal) || isAllLost(item);
-  setText(again, item.lostCount ? texts.without : texts.again);
-  again.classList.toggle("quiet", isBetterDropped || item.lostCount > 0);
-  again.onclick = () => resend(item);
-  anyway.hidden = again.hidden || !item.consent;
-  setText(anyway, item.consent ?? "");
-  anyway.onclick = () => resend(item, { hasConsent: true });
-  setText(drop, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
-  drop.classList.toggle("quiet", !isBetterDropped);
-  drop.onclick = () => (item.isNote ? dismiss(item.id) : discard(item.id));
+  resendButton.hidden = !isStopped(item) || !canSend || Boolean(item.isFinal) || isAllLost(item);
+  setText(resendButton, item.lostCount ? texts.without : texts.again);
+  resendButton.classList.toggle("quiet", isBetterDropped || item.lostCount > 0);
+  resendButton.onclick = () => resend(item);
+  consentButton.hidden = resendButton.hidden || !item.consent;
+  setText(consentButton, item.consent ?? "");
+  consentButton.onclick = () => resend(item, { hasConsent: true });
+  setText(discardButton, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
+  discardButton.classList.toggle("quiet", !isBetterDropped);
+  discardButton.onclick = () => (item.isNote ? dismiss(item.id) : discard(item.id));
 }
 
 // Fills in the parts that a row of the list, a bubble and a card have in common.
@@ -80,7 +85,7 @@ function rowOf(item) {
   return row;
 }
 
-// Rows that stay are not replaced, so that they keep the focus.
+// Makes a list show `items`. Rows that stay are not replaced, so that they keep the focus.
 export function fillList(list, items) {
   const rows = new Map([...list.children].map((row) => [row.dataset.item, row]));
   for (const item of items) {
@@ -94,7 +99,8 @@ export function fillList(list, items) {
 const isOnCard = (item) => item.at >= openedAt && document.querySelector(`[data-steady][action="${item.place}"]`);
 export const isListed = (item) => Boolean(section) && !isOnCard(item);
 
-// What a closed page has left cannot be sent from here. Without texts, nothing more is known of it.
+// Returns a lost note in the form of an item, for the list. What a closed page has left cannot be sent from
+// here. Without texts, nothing more is known of it.
 function itemOfNote({ key, place, title, label = "", wasPosted }) {
   return {
     id: key,

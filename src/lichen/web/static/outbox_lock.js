@@ -14,7 +14,8 @@ let silentSince = null;
 
 beats.onmessage = () => (silentSince &&= performance.now());
 
-async function hold(work, stop) {
+// Runs `work` and gives signs of life, until the work ends or the page is left or frozen.
+async function runAsHolder(work, stop) {
   const beat = setInterval(() => beats.postMessage(null), BEAT_MS);
   const stopped = new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
   addEventListener("pagehide", () => stop.abort(), { signal: stop.signal });
@@ -31,10 +32,10 @@ export async function withLock(work) {
   silentSince ??= performance.now();
   const options = performance.now() - silentSince > SILENCE_MS_MAX ? { steal: true } : { ifAvailable: true };
   try {
-    return await navigator.locks.request(name, options, (lock) => lock !== null && hold(work, stop));
+    return await navigator.locks.request(name, options, (lock) => lock !== null && runAsHolder(work, stop));
   } catch (error) {
     if (error.name === "AbortError") return false; // another page has taken it
-    return await hold(work, stop); // where storage is forbidden, locks are too
+    return await runAsHolder(work, stop); // where storage is forbidden, locks are too
   } finally {
     stop.abort();
   }

@@ -1,5 +1,6 @@
 // Sends the items of the outbox, oldest first. One that must wait holds back only the later ones of
 // its chat or question, as `waitsFor` decides. One that needs a tap holds back none.
+// web/items.py describes the headers, and the results that the peer can give.
 //
 // Events on the document:
 //   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
@@ -32,7 +33,7 @@ const LOCK_RETRY_MS = 500;
 
 const uploads = new Map(); // {id, stop} by place
 const heldIds = new Set(); // of the items that wait until the next retry
-let known = new Set(); // the ids of the waiting items
+let waitingIds = new Set(); // the ids of the waiting items
 let posting = Promise.resolve();
 let wake = null;
 let isRunning = false;
@@ -44,11 +45,12 @@ let retry = null;
 export const answered = () => posting;
 
 const isWaiting = (item) => item.state === "waiting";
-const tell = (name, detail) => document.dispatchEvent(new CustomEvent(name, { detail }));
-const tellProgress = (item, fraction) => tell("outbox-progress", { item, fraction });
+const dispatch = (name, detail) => document.dispatchEvent(new CustomEvent(name, { detail }));
+const tellProgress = (item, fraction) => dispatch("outbox-progress", { item, fraction });
 
 // The steps below return something true if the item has moved on, and can be looked at again at once.
 
+// Leaves an item waiting after a failed attempt.
 async function postpone(item, reason = "", epoch = item.epoch) {
   tellProgress(item, null);
   if (!item.isLate || item.reason !== reason || item.epoch !== epoch) {
@@ -57,7 +59,8 @@ async function postpone(item, reason = "", epoch = item.epoch) {
   return false;
 }
 
-// The peer deletes a message's draft only when it publishes that, and would go on listing this one.
+// Stops an item until the user decides, and deletes its draft. The peer deletes a message's draft only when
+// it publishes the message, and would go on listing this one.
 function setAside(item, changes) {
   tellProgress(item, null);
   const { draft, continues, was } = item.fields;
@@ -74,14 +77,15 @@ async function uploadNext(item, signal) {
   const onProgress = (fraction) => tellProgress(item, 1 - (item.files.length - fraction) / item.fileCount);
   onProgress(0);
   const options = { id: next.id, isPrivate: true, signal, onProgress };
-  const { markdown, located, fault, problem } = await upload(file, options);
+  const { markdown, located, fault: refusal, problem } = await upload(file, options);
   if (["line", "out"].includes(problem)) return signal.aborted || postpone(item);
-  if (!markdown) return setAside(item, { reason: fault ?? texts[problem] });
+  if (!markdown) return setAside(item, { reason: refusal ?? texts[problem] });
   const fields = { ...item.fields, attached: `${item.fields.attached} ${markdown}` };
   if (located?.length) return setAside(item, { files, fields, reason: texts.located });
   return change(item, { files, fields });
 }
 
+// Uploads an item's next file in the background, and wakes `sendAll` when that has ended.
 function startUpload(item, signal) {
   const stop = new AbortController();
   signal.addEventListener("abort", () => stop.abort());
@@ -97,12 +101,15 @@ function startUpload(item, signal) {
   return true;
 }
 
+// Discards the stopped taps that `item`, which the peer has just answered with `result`, makes pointless.
 async function discardSuperseded(item, result) {
   const stopped = (await waiting()).filter(({ state }) => state === "refused" || state === result);
   for (const old of stopped) if (supersedes(item, old)) await discard(old.id);
 }
 
-// Returns the warning before the first message after a return, and the label of the button that accepts it.
+// Returns the {reason, consent} of the warning before the first message after a restore or import of the
+// identity: its text, and the label of the button that accepts it. Both are absent if `page` is not that
+// warning.
 function warningOf(page) {
   const button = page.querySelector("#consent button[name=first-message][value=yes]");
   if (!button) return {};
@@ -110,6 +117,7 @@ function warningOf(page) {
   return { reason: lines.join("\n"), consent: button.textContent };
 }
 
+// Posts an item's form. `epoch` is that of an earlier attempt that may have arrived, or null.
 async function post(item, epoch) {
   const response = await ask(item.path, {
     method: "POST",
@@ -131,11 +139,12 @@ async function post(item, epoch) {
   if (item.row) await discardSuperseded(item, result);
   if (result === "refused") await setAside(item, { reason, isFinal, epoch: null, ...warningOf(page) });
   if (result === "doubtful") await setAside(item, { state: result, reason });
-  tell("outbox-answer", { item, result, reason, page });
+  dispatch("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
   return true;
 }
 
+// Takes an item's next step: sets it aside, uploads one of its files, or posts it.
 async function advance(item, signal) {
   if (Date.now() - (item.resentAt ?? item.at) > AGE_MS_MAX) {
     return setAside(item, { state: "doubtful", reason: texts.old });
@@ -143,21 +152,24 @@ async function advance(item, signal) {
   // The device may have been revoked because somebody else had it.
   if (item.pairing !== pairing) return setAside(item, { reason: texts.unpaired });
   // Without this answer nothing is posted, so what was written offline cannot have arrived.
-  const sign = await probe();
-  if (sign?.status === 401) return lock().then(() => postpone(item, texts.out));
-  if (!sign?.ok || signal.aborted) return postpone(item);
+  const signOfLife = await probe();
+  if (signOfLife?.status === 401) return lock().then(() => postpone(item, texts.out));
+  if (!signOfLife?.ok || signal.aborted) return postpone(item);
   if (item.files.length) return startUpload(item, signal);
-  const tried = await change(item, { epoch: item.epoch ?? sign.headers.get("outbox-epoch") });
+  // The epoch is stored before posting, so that a repeat has it even if this page closes meanwhile.
+  const tried = await change(item, { epoch: item.epoch ?? signOfLife.headers.get("outbox-epoch") });
   if (!tried) return true;
   const posted = post(tried, item.epoch ?? null);
   posting = posted.catch(() => null);
   return posted;
 }
 
-// `busy` are the places that have an upload under way.
+// Returns the oldest item that can be sent now. `busy` has the `place` of each item with an upload under way.
 function nextOf(items, busy) {
   const isReady = (item) => !heldIds.has(item.id) && !(item.files.length > 0 && busy.has(item.place));
-  return items.find((item, index) => isReady(item) && !items.slice(0, index).some((each) => waitsFor(item, each)));
+  return items.find(
+    (item, index) => isReady(item) && !items.slice(0, index).some((earlier) => waitsFor(item, earlier)),
+  );
 }
 
 async function sendAll(signal) {
@@ -185,13 +197,15 @@ function retryLater() {
   retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
 }
 
+// Sends what waits, under the lock, and plans the next attempt. A call during a run causes another run after
+// it.
 async function run() {
   clearTimeout(retry);
   retry = null;
   heldIds.clear();
   wake?.();
   isWanted = isRunning;
-  if (isRunning || known.size === 0) return;
+  if (isRunning || waitingIds.size === 0) return;
   isRunning = true;
   const hasRun = await withLock(sendAll);
   isRunning = false;
@@ -208,9 +222,9 @@ function runNow() {
 if (canSend) {
   watch((items) => {
     const ids = items.filter(isWaiting).map(({ id }) => id);
-    const isChanged = `${ids}` !== `${[...known]}`;
-    known = new Set(ids);
-    for (const { id, stop } of uploads.values()) if (!known.has(id)) stop.abort();
+    const isChanged = `${ids}` !== `${[...waitingIds]}`;
+    waitingIds = new Set(ids);
+    for (const { id, stop } of uploads.values()) if (!waitingIds.has(id)) stop.abort();
     if (isChanged) runNow();
   });
   document.addEventListener("peer", () => isAway || runNow());

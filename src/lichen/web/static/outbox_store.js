@@ -2,6 +2,7 @@
 //
 // Items are encrypted with their owner's key, which is stored only while the owner is signed in.
 // An item that cannot be stored stays in this page's memory.
+// An item has these fields:
 //
 //   id, at          its id for the peer's receipt, and the time that orders it
 //   path, fields    the form to post
@@ -22,6 +23,8 @@
 //   wasDoubtful     it was sent again although it may have arrived
 //   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
 //   isFinal         it was refused, and its button is disabled or its chat is closed
+//   revision        grows with each write to the database; 0 until it is stored
+//   resentAt        when the user last sent it again
 
 import { deleteCopy, readCopies, writeCopy } from "./outbox_copies.js";
 import { askToPersist, decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
@@ -61,6 +64,7 @@ let ownKey = findKey();
 // The {owner, key} of whoever is signed in.
 const findUser = async () => (owner === undefined ? storedKey() : { owner, key: await ownKey });
 
+// Deletes the stored key if `isMeant` accepts its owner.
 async function deleteKey(isMeant) {
   const isDeleted = await transact("readwrite", async ({ notes }) => {
     const stored = await resultOf(notes.get("key"));
@@ -69,11 +73,12 @@ async function deleteKey(isMeant) {
   if (isDeleted) otherPages.postMessage(null);
 }
 
+// Returns the owner's key, from the database or else from the page, or null. Deletes a key of somebody else.
 async function findKey() {
   if (owner === undefined) return null;
   const stored = await storedKey();
   if (stored?.owner === owner) return stored.key;
-  if (stored) await deleteKey((other) => other !== owner);
+  if (stored) await deleteKey((keyOwner) => keyOwner !== owner);
   return page.key ? storeKey(Uint8Array.from(page.key.match(/../g), (hex) => parseInt(hex, 16))) : null;
 }
 
@@ -97,7 +102,7 @@ export function unlock(fetchBytes) {
 // Deletes the stored key, unless it is already that of the browser's next user.
 export async function lock() {
   await Promise.all([ownKey, storing]);
-  await deleteKey((other) => !owner || other === owner);
+  await deleteKey((keyOwner) => !owner || keyOwner === owner);
 }
 
 // Reading
@@ -128,22 +133,24 @@ export async function waiting() {
   const stored = await Promise.all(own.map(async (row) => [row.id, await itemOf(row, user.key).catch(ignore)]));
   const items = [...new Map([...stored, ...unstored, ...inMemory]).values()].filter(Boolean);
   newestAt = Math.max(newestAt, ...items.map(({ at }) => at));
-  return items.sort((one, other) => one.at - other.at);
+  return items.sort((first, second) => first.at - second.at);
 }
 
 export const ownersWithItems = async () => new Set((await rows()).map((row) => row.owner));
 
+// Returns the marks of the drafts whose text has gone into the outbox; see `marksOf` in chat_drafts.js.
 export async function sentDrafts() {
   await storing;
   return (await read("notes", `drafts ${owner}`).catch(ignore)) ?? [];
 }
 
-// By this id the peer knows that one tap follows another of the same browser.
+// Resolves to the id of this outbox, by which the peer knows that one tap follows another of the same
+// browser.
 export function queueId() {
   queue ??= transact("readwrite", async ({ notes }) => {
-    const kept = await resultOf(notes.get("queue"));
-    const id = kept ?? crypto.randomUUID();
-    if (!kept) notes.put(id, "queue");
+    const storedId = await resultOf(notes.get("queue"));
+    const id = storedId ?? crypto.randomUUID();
+    if (!storedId) notes.put(id, "queue");
     return id;
   }).catch(() => crypto.randomUUID());
   return queue;
@@ -158,6 +165,7 @@ export async function fileOf(item, { id, name, type, isPrepared }, prepare = (fi
 
 // Whether leaving the page would lose something. After `stored()`, that means that storing has failed.
 export const needsPage = () => [...inMemory.values()].some((item) => item && (item.isVolatile || !item.revision));
+// Resolves when the items that were added so far are stored, or have failed to be.
 export const stored = () => storing;
 
 // Calls the listener with the items, now and whenever any page changes them.
@@ -166,14 +174,15 @@ export function watch(listener) {
   show([listener]);
 }
 
-function show(to = listeners) {
+function show(recipients = listeners) {
   showing = showing
     .then(waiting)
-    .then((items) => to.forEach((listener) => listener(items)))
+    .then((items) => recipients.forEach((listener) => listener(items)))
     .catch(reportError);
   return showing;
 }
 
+// Tells the listeners of this page and of all others that the items have changed.
 function announce() {
   otherPages.postMessage(null);
   return show();
@@ -230,14 +239,15 @@ function endNoteOf(id) {
   noteKeys.delete(id);
 }
 
-// Returns the marks that were there before.
+// Appends to the list with this name in the table "notes". Returns the entries that were there before.
 async function addMarks(notes, name, added) {
   const marks = (await resultOf(notes.get(name))) ?? [];
   notes.put([...marks, ...added].slice(-MARKS_MAX), name);
   return marks;
 }
 
-// A copy may outlast its item, and must not bring back what was sent or discarded.
+// Writes an item and the `boxes` of its files. `isCopy` is for an item from outbox_copies.js: a copy may
+// outlast its item, and must not bring back what was sent or discarded.
 async function insert(item, { boxes = [], isCopy = false } = {}) {
   const row = await rowOf(item);
   await transact("readwrite", async ({ items, files, notes }) => {
@@ -261,15 +271,15 @@ async function chosenFilesOf(item) {
   if (item.files.length === 0) return [];
   const keys = await transact("readonly", ({ files }) => resultOf(files.getAllKeys(fileKeysOf(item.id))));
   const isStored = ({ id }) => keys.some((key) => key[1] === id);
-  return item.files.filter(isStored).map((each) => ({ ...each, isPrepared: false }));
+  return item.files.filter(isStored).map((file) => ({ ...file, isPrepared: false }));
 }
 
 async function store(item, uploads) {
   await writeCopy(await findUser(), item).then(() => endNoteOf(item.id), ignore);
   const chosen = await chosenFilesOf(item);
-  const asChosen = ({ id }) => chosen.find((each) => each.id === id);
-  const files = item.files.map((each) => asChosen(each) ?? each);
-  const missing = uploads.filter((each) => !asChosen(each));
+  const asChosen = ({ id }) => chosen.find((file) => file.id === id);
+  const files = item.files.map((file) => asChosen(file) ?? file);
+  const missing = uploads.filter((upload) => !asChosen(upload));
   // Files take longer, and may not fit. If the page closes first, the rest remains and says so.
   if (missing.length) await insert({ ...item, ...lossOf(item, chosen) });
   const boxes = [];
@@ -278,7 +288,8 @@ async function store(item, uploads) {
   inMemory.delete(item.id);
 }
 
-// The user is told that such an item is lost with its page, so no later page may send it.
+// Keeps an item that could not be stored. The user is told that it is lost with its page, so no later page
+// may send it.
 async function keepInMemory(item) {
   deleteCopy(owner, item.id);
   endNoteOf(item.id);
@@ -326,6 +337,7 @@ export function add(content, uploads = []) {
   return item;
 }
 
+// Stores a changed item, and returns it. Returns null if the stored one has another revision, or is gone.
 async function replace(item) {
   const row = await rowOf(item);
   return transact("readwrite", async ({ items }) => {
@@ -343,15 +355,16 @@ function replaceInMemory(item) {
 
 // Returns the changed item, or null if it was changed or discarded since it was read.
 export async function change(item, changes) {
-  const wanted = { ...item, ...changes };
+  const updated = { ...item, ...changes };
   const changed = inMemory.has(item.id)
-    ? replaceInMemory(wanted)
-    : await replace(wanted).catch(() => replaceInMemory(wanted));
+    ? replaceInMemory(updated)
+    : await replace(updated).catch(() => replaceInMemory(updated));
   await announce();
   return changed;
 }
 
-// The id stays, so an item that has arrived after all is still published once.
+// Lets a stopped item be sent again. The id stays, so an item that has arrived after all is still published
+// once.
 // Whoever insists on a refused tap means it to replace their present answer.
 export function resend(item, { hasConsent = false } = {}) {
   const fields = { ...item.fields };

@@ -23,6 +23,7 @@ export function discardStopped(form) {
   for (const item of itemsOf(form)) if (!isWaiting(item)) discard(item.id);
 }
 
+// Adds a form to the outbox, unless it repeats the last one that waits with the same action.
 export async function keepTap(form, button) {
   const fields = Object.fromEntries(formData(form, button));
   const last = itemsOf(form).filter(isWaiting).at(-1);
@@ -38,4 +39,4 @@ export async function keepTap(form, button) {
   list.focus();
 }
 
-if (list) watch((all) => (items = all));
+if (list) watch((allItems) => (items = allItems));

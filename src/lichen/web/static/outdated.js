@@ -1,5 +1,6 @@
 // After an update of the peer, its markup may not suit the scripts and styles of an open page.
 // The page then loads again if nothing would be lost, and otherwise asks the user to do so.
+// requests.js notices the update, and sends the event "outdated".
 
 import { unlessLeaving } from "./navigation.js";
 import { keepSteady } from "./steady.js";
@@ -13,6 +14,7 @@ export const isEdited = (field) =>
 
 const isChosen = (option) => option.index > 0 && option.selected !== option.defaultSelected;
 
+// Whether reloading would lose or interrupt something, or send a form again (data-answers-form).
 export const wouldLose = () =>
   all("[data-answers-form], dialog[open], .files-list > li").length > 0 ||
   all("input, textarea").some(isEdited) ||

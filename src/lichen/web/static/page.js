@@ -1,4 +1,4 @@
-// What every page does beyond its HTML.
+// What every page of web/layout.html does beyond its HTML: menus, the viewer of pictures, and a few keys.
 
 import "./menu.js";
 import "./popups.js";
@@ -14,9 +14,9 @@ document.addEventListener("keydown", (event) => {
   if (!isChord || event.defaultPrevented || !form?.querySelector("textarea")) return;
   event.preventDefault();
   const buttons = [...form.elements].filter(
-    (each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"),
+    (control) => control.type === "submit" && !control.closest("details:not([open]), [hidden]"),
   );
-  if (!event.repeat) buttons.find((each) => each.matches(".do") || buttons.length === 1)?.click();
+  if (!event.repeat) buttons.find((button) => button.matches(".do") || buttons.length === 1)?.click();
 });
 
 // A <details data-popup> closes like a menu: on Escape, and on a click elsewhere.

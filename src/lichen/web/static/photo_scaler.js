@@ -29,23 +29,24 @@ const SAMPLE_GREYS = [
 const SQUARE_PIXELS = 8;
 const GREY_TOLERANCE = 12;
 
-let last = Promise.resolve(); // one at a time: a decoded photo takes 50 MB or more
+let lastShrink = Promise.resolve(); // one at a time: a decoded photo takes 50 MB or more
 
 // Returns the file to send. Never rejects.
 export function shrinkPhoto(file) {
   if (file.size <= BYTES_WANTED) return Promise.resolve(file);
   const giveUp = () => new Promise((resolve) => setTimeout(resolve, PATIENCE_MS, file));
-  last = last.then(() => Promise.race([shrink(file), giveUp()])).catch(() => file);
-  return last;
+  lastShrink = lastShrink.then(() => Promise.race([shrink(file), giveUp()])).catch(() => file);
+  return lastShrink;
 }
 
 async function shrink(file) {
   if (!(await isOrdinaryJpeg(file)) || !(await drawsCorrectly())) return file;
-  const small = await redraw(file);
-  return small.size < file.size ? new File([small], file.name, { type: small.type }) : file;
+  const shrunk = await redraw(file);
+  return shrunk.size < file.size ? new File([shrunk], file.name, { type: shrunk.type }) : file;
 }
 
-// Reads only the headers, because decoding a huge picture could crash the page.
+// Returns whether a file is a JPEG that is neither CMYK nor huge. Reads only the headers, because decoding a
+// huge picture could crash the page.
 async function isOrdinaryJpeg(file) {
   const read = async (start) => new DataView(await file.slice(start, start + 10).arrayBuffer());
   if ((await read(0)).getUint16(0) !== 0xffd8) return false;
@@ -77,6 +78,7 @@ async function drawsCorrectly() {
 
 const pixelOf = (canvas, x, y) => canvas.getContext("2d").getImageData(x, y, 1, 1).data;
 
+// Returns a picture as a scaled JPEG, at the first of `QUALITIES` that is small enough, or else the last.
 async function redraw(blob) {
   const canvas = await drawScaled(blob);
   try {
@@ -95,7 +97,7 @@ async function redraw(blob) {
   }
 }
 
-// Panoramas and long screenshots stay wide enough to read.
+// Returns the factor by which to scale a picture. Panoramas and long screenshots stay wide enough to read.
 function scaleOf(width, height) {
   const short = Math.min(width, height);
   const long = Math.max(width, height);
@@ -103,16 +105,17 @@ function scaleOf(width, height) {
   return Math.min(SIDE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, Math.sqrt(LONG_AREA_MAX / (short * long)));
 }
 
-// Each step at most halves the picture. With larger steps Firefox skips pixels, and edges get jagged.
+// Returns a canvas with the scaled picture. Each step at most halves it: with larger steps Firefox skips
+// pixels, and edges get jagged.
 async function drawScaled(blob) {
   let picture = await createImageBitmap(blob);
   const { width, height } = picture;
-  const wanted = Math.min(scaleOf(width, height), 1);
+  const finalScale = Math.min(scaleOf(width, height), 1);
   let scale = 1;
   do {
-    scale = Math.max(scale / 2, wanted);
+    scale = Math.max(scale / 2, finalScale);
     picture = moveToCanvas(picture, Math.round(width * scale), Math.round(height * scale));
-  } while (scale > wanted);
+  } while (scale > finalScale);
   return picture;
 }
 
@@ -128,7 +131,7 @@ function moveToCanvas(picture, width, height) {
   }
 }
 
-// Safari frees this memory late, and limits it for all canvases together.
+// Frees a bitmap or canvas at once. Safari frees this memory late, and limits it for all canvases together.
 function release(picture) {
   if (picture instanceof ImageBitmap) picture.close();
   else Object.assign(picture, { width: 0, height: 0 });

@@ -1,4 +1,6 @@
 // Opens and closes the menus of web/popups.html without changing the address.
+// A link with data-opens names its .popup in its fragment. At most one is open, by the class "open" or as the
+// :target.
 
 import { markMoved } from "./steady.js";
 

@@ -1,5 +1,6 @@
 // Whether the peer answers. While it does not, the page says what it knows and holds forms back,
 // because the browser would replace the page, and what is typed in it, with an error page.
+// The strip [data-peer] of web/reach.html has the texts for these states:
 //
 //   here      it answers
 //   slow      an answer is late; requests and links go on
@@ -49,21 +50,22 @@ let held = null; // {form, button, unmark, needsTap} of a form that waits for th
 let isUnanswered = false; // whether the page warns about the last form
 let isLinkBlocked = false; // whether the user has tried to open another page in this state
 let isJustBack = false;
-let isPassing = false;
+let isSendingHeld = false;
 let answerCount = 0;
 let retry = null;
 
-// Like `request`, but also returns null if only a proxy answers, or the peer does not run.
+// Like `request` of requests.js, but also returns null if only a proxy answers, or the peer does not run.
 export async function ask(path, options) {
   const response = await send(path, options);
   return stateAfter(response) === "here" ? response : null;
 }
 
-// It tells the time, because a device's clock can confirm that a deadline has passed.
+// Sends a request as the page's owner. It includes the time, because a device's clock can confirm that a
+// deadline has passed.
 async function send(path, options) {
   const headers = { ...options?.headers, ...ownerHeaders, "browser-time": Date.now() };
   const response = await request(path, { ...options, headers });
-  return isDevice && response?.status === 401 ? leave() : response;
+  return isDevice && response?.status === 401 ? endSession() : response;
 }
 
 function stateAfter(response) {
@@ -74,7 +76,7 @@ function stateAfter(response) {
 
 // Clears the drafts and kept pages of this page's owner, once their session has ended. Never resolves.
 // The next page clears the rest: only that knows whether somebody else has signed in.
-function leave() {
+function endSession() {
   // Other modules store their drafts on these events, so this runs after them.
   addEventListener("pagehide", forgetDrafts);
   addEventListener("visibilitychange", forgetDrafts);
@@ -95,21 +97,22 @@ function forgetDrafts() {
   }
 }
 
-// Asks for a sign of life, and returns it or null. Without one, it keeps asking.
+// Asks the peer for a sign of life, updates the state, and returns the response or null. Without a response
+// it keeps asking. With one, it sends the form that waits.
 export async function probe() {
-  const before = answerCount;
-  const isSilent = () => answerCount === before; // a later probe may overtake this one
-  const late = setTimeout(() => isSilent() && tellLate(), LATE_MS);
+  const countBefore = answerCount;
+  const isSilent = () => answerCount === countBefore; // a later probe may overtake this one
+  const late = setTimeout(() => isSilent() && noteLate(), LATE_MS);
   const response = await send(POLL_PATH, { method: "HEAD", cache: "no-store" });
   clearTimeout(late);
   if (stateAfter(response) === "here") {
     answerCount += 1;
-    tell("here");
-    pass();
+    setState("here");
+    sendHeld();
     return response;
   }
   if (isSilent()) {
-    tell(stateAfter(response));
+    setState(stateAfter(response));
     clearTimeout(retry);
     retry = setTimeout(probe, RETRY_MS);
   }
@@ -117,20 +120,20 @@ export async function probe() {
 }
 
 // On the peer's own computer there is no line that could be slow.
-function tellLate() {
-  if (!isDevice) tell("gone");
-  else if (state !== "gone") tell("slow");
+function noteLate() {
+  if (!isDevice) setState("gone");
+  else if (state !== "gone") setState("slow");
 }
 
-function tell(next) {
-  if (next === state) return;
+function setState(newState) {
+  if (newState === state) return;
   const wasAway = isAway;
-  state = next;
+  state = newState;
   isLinkBlocked = false;
   isAway = !["here", "slow"].includes(state);
   isJustBack = state === "here" && wasAway;
   if (isJustBack) setTimeout(endJustBack, BACK_MS);
-  if (state !== "here" && held && canKeep(held.form)) keepHeld();
+  if (state !== "here" && held && canKeep(held.form)) moveHeldToOutbox();
   show();
   if (isAway !== wasAway) document.dispatchEvent(new CustomEvent("peer", { detail: { isAway } }));
 }
@@ -140,6 +143,7 @@ function endJustBack() {
   show();
 }
 
+// Returns the id of the template that the strip shows, or null if it shows only the state's text.
 function noticeId() {
   if (state === "out") return null; // a form that waits here will not be sent
   if (held?.needsTap) return "form-paused";
@@ -173,15 +177,16 @@ function makeRoom() {
   if (!height && !bar.hasAttribute("style")) return;
   const pageTop = () => bar.nextElementSibling.getBoundingClientRect().top;
   keepSteady(() => {
-    const before = pageTop();
+    const topBefore = pageTop();
     bar.style.setProperty("--strip-height", `${height}px`);
-    const moved = pageTop() - before;
+    const moved = pageTop() - topBefore;
     if (moved && scrollY > 0) scrollBy(0, moved);
   });
 }
 
 if (strip) addEventListener("resize", () => strip.textContent && makeRoom());
 
+// Makes a submitted form the one that waits for the peer. It replaces another only if the user agrees.
 function hold({ target: form, submitter: button }) {
   const isOther = held && (held.form !== form || held.button !== button);
   if (isOther && strip && !confirm(strip.dataset.instead)) return;
@@ -197,16 +202,17 @@ function release() {
   show();
 }
 
-function keepHeld() {
+function moveHeldToOutbox() {
   const { form, button } = held;
   release();
   keepTap(form, button);
 }
 
-// A tap must not overtake an earlier one on the same form.
+// Puts a form with data-tap into the outbox if the peer is not here, or an earlier tap on the same form
+// waits, which it must not overtake.
 function checkTap(event) {
   const { target: form, submitter } = event;
-  if (isPassing || event.defaultPrevented || !canKeep(form)) return;
+  if (isSendingHeld || event.defaultPrevented || !canKeep(form)) return;
   discardStopped(form);
   if (state === "here" && !hasWaiting(form)) return;
   event.preventDefault();
@@ -219,7 +225,7 @@ function setNeedsTap(needsTap) {
   show();
 }
 
-function pass() {
+function sendHeld() {
   if (!held || held.needsTap) return;
   const { form, button } = held;
   release();
@@ -227,13 +233,14 @@ function pass() {
     form.hidden = true; // a live update has replaced it
     document.body.append(form);
   }
-  isPassing = true;
+  isSendingHeld = true;
   addEventListener("submit", noteDeparture); // after all listeners that may stop it
   submit(form, button); // if this fails, no later form is held
   removeEventListener("submit", noteDeparture);
-  isPassing = false;
+  isSendingHeld = false;
 }
 
+// Notes a form that is really being sent, so that the next page can tell whether it got its answer.
 function noteDeparture({ target: form, submitter, defaultPrevented }) {
   const texts = !defaultPrevented && textsOf(form, submitter);
   if (!texts) return;
@@ -247,11 +254,13 @@ function warnIfUnanswered() {
   show();
 }
 
+// Returns whether the peer has received the form with this id of a note.
 async function hasArrived(id) {
   const response = await ask(POLL_PATH, { method: "HEAD", cache: "no-store", headers: { "form-note": id } });
   return response?.headers.get("form-note") === id;
 }
 
+// On a device, stops a link that would fail, or else tells worker.js if the peer is unlikely to answer it.
 function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
@@ -270,8 +279,8 @@ function checkLink(event) {
 document.addEventListener("submit", checkTap);
 // On the peer's own computer a connection never goes silent, so `isAway` is current without a probe.
 addEventListener("submit", (event) => {
-  if (isPassing || !(isDevice || isAway || held) || event.target.getAttribute("method") === "dialog") return;
-  probe().catch(pass);
+  if (isSendingHeld || !(isDevice || isAway || held) || event.target.getAttribute("method") === "dialog") return;
+  probe().catch(sendHeld);
   if (event.defaultPrevented) return; // a script sends it
   hold(event);
   event.preventDefault();
@@ -284,7 +293,7 @@ strip?.addEventListener("click", ({ target }) => {
   isUnanswered = false;
   if (target.value !== "send") return release();
   setNeedsTap(false);
-  probe().catch(pass);
+  probe().catch(sendHeld);
 });
 warnIfUnanswered();
 if (pageOwner) endArrived(hasArrived);

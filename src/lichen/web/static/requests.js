@@ -16,6 +16,7 @@ export function noteProgress() {
 
 document.addEventListener("load", noteProgress, true); // of a picture
 
+// Whether a response is a proxy's error. Lichen's own errors have the header "answered-by".
 export const isFromProxy = (response) => response.status >= 500 && !response.headers.has("answered-by");
 export const failureState = () => (navigator.onLine ? "gone" : "offline");
 

@@ -15,7 +15,7 @@ async function fetchBytes() {
 // Returns the key, or null. Call it early: it is needed when the peer no longer answers.
 export const fetchKey = () => unlock(fetchBytes);
 
-// These two reject if there is no key, or if it does not fit.
+// `seal` and `unseal` reject if there is no key, and `unseal` also if the key does not fit.
 
 export const seal = async (text) => encryptText(await fetchKey(), text);
 export const unseal = async (sealed) => decryptText(await fetchKey(), sealed);

@@ -69,8 +69,8 @@ const joined = (spelling) => spelling.replace(JOINER, "$1");
 // Returns the key of a text, its second spelling if there is one, and its joined words: "wifi" for "Wi-Fi".
 export function spellings(text) {
   const whole = wholeSpellings(text);
-  const words = whole.join(" ").split(/\s+/);
-  return [...whole, ...new Set(words.filter((word) => joined(word) !== word).map(joined))];
+  const wholeWords = whole.join(" ").split(/\s+/);
+  return [...whole, ...new Set(wholeWords.filter((wholeWord) => joined(wholeWord) !== wholeWord).map(joined))];
 }
 
 // Returns the spellings to look for. "l'école" also looks for "ecole".

@@ -1,7 +1,8 @@
 // Finds out whether the last form of this tab got its answer.
 //
-// A lost answer ends on the browser's error page, where no script runs. So a form is noted when it
-// goes out, and the next page judges by the way in which it was reached.
+// A lost answer ends on the browser's error page, where no script runs. So a form is noted in sessionStorage
+// when it goes out, and the next page judges by the way in which it was reached. The note's `key` names a
+// second, lasting note in unsent_notes.js.
 
 import { beginNote, checksumOf, endNote, endRepeated, idOf } from "./unsent_notes.js";
 
@@ -9,7 +10,7 @@ const KEY = "sent form";
 // The answer to these may be a file, or a page without this module.
 const UNWATCHED_PATH = /^\/(account|join|leave|publishing|quit|sign-in|switch|wait)(\/|$)|\.[a-z\d]{1,5}$/i;
 // Fields for recovery words, codes and invites have no spell check.
-const WORDS = ":is(textarea, input:not([type]), [type=text], [type^=date]):not([spellcheck=false], [name=zone])";
+const TYPED_FIELDS = ":is(textarea, input:not([type]), [type=text], [type^=date]):not([spellcheck=false], [name=zone])";
 
 const actionOf = (form) => form.getAttribute("action") ?? location.pathname;
 
@@ -44,12 +45,13 @@ export function textsOf(form, button) {
   const method = button?.getAttribute("formmethod") ?? form.getAttribute("method");
   if (method !== "post" || "leaves" in form.dataset || UNWATCHED_PATH.test(pathname)) return null;
   if (onlyShows(form, button)) return null;
-  const typed = [...form.querySelectorAll(WORDS)].map(valueOf).filter(Boolean);
+  const typed = [...form.querySelectorAll(TYPED_FIELDS)].map(valueOf).filter(Boolean);
   const subject = form.dataset.subject ?? lineOf(document.getElementById(button?.getAttribute("aria-describedby")));
-  const act = [lineOf(button), subject].filter(Boolean).join("\n");
-  return { title: lineOf(document.querySelector("h1")), label: form.dataset.label ?? (typed.join("\n") || act) };
+  const buttonText = [lineOf(button), subject].filter(Boolean).join("\n");
+  return { title: lineOf(document.querySelector("h1")), label: form.dataset.label ?? (typed.join("\n") || buttonText) };
 }
 
+// Notes a form that is about to be posted, and adds the note's id to its fields.
 export function noteSent(form, owner, texts) {
   const last = read();
   if (last?.action === actionOf(form) && !last.isUnanswered) endNote(last.key); // a second tap
@@ -66,7 +68,7 @@ export function dismiss(key) {
   if (read()?.key === key) write(null);
 }
 
-// To be called when no answer can come any more.
+// Marks the noted form as unanswered. To be called when no answer can come any more.
 export function noteUnanswered() {
   const note = read();
   if (note) write({ ...note, isUnanswered: true });
@@ -85,7 +87,8 @@ export function takeUnanswered(owner) {
   return forms.length > 0 || !note.isTold;
 }
 
-// Reloading the error page sends the form again, and leads to its answer.
+// Returns whether this page is the answer to the noted form. Reloading the error page sends the form again,
+// and leads to its answer.
 function isAnswerTo(note) {
   const { type, redirectCount } = performance.getEntriesByType("navigation")[0] ?? {};
   if (note.isUnanswered || type === "back_forward" || !document.referrer.startsWith(location.origin)) return false;

@@ -18,7 +18,7 @@ async function removeWorker() {
 }
 
 async function endNotifications(registration) {
-  for (const shown of await registration.getNotifications()) shown.close();
+  for (const notification of await registration.getNotifications()) notification.close();
   await (await registration.pushManager.getSubscription())?.unsubscribe();
 }
 

@@ -9,29 +9,30 @@ const SLACK_PX = 8;
 
 const movedAt = new WeakMap();
 const topOf = (element) => element.getBoundingClientRect().top;
-let last = null;
+let lastUse = null;
 
 for (const name of ["pointermove", "pointerdown", "keydown", "focusin"]) {
   addEventListener(
     name,
-    ({ target, timeStamp }) => (last = { element: target.closest?.("[data-steady]"), timeStamp }),
+    ({ target, timeStamp }) => (lastUse = { element: target.closest?.("[data-steady]"), timeStamp }),
     { passive: true },
   );
 }
 
 // Returns the element that was just touched or pointed at, or null.
 export function steadyInUse() {
-  return last?.element?.isConnected && performance.now() - last.timeStamp < IN_USE_MS ? last.element : null;
+  return lastUse?.element?.isConnected && performance.now() - lastUse.timeStamp < IN_USE_MS ? lastUse.element : null;
 }
 
+// Makes an element ignore taps for a moment.
 export const markMoved = (element) => movedAt.set(element, performance.now());
 
-// Runs a function that changes the page.
+// Runs `change`, which alters the page, and scrolls so that the steady element in use stays where it was.
 export function keepSteady(change, scroller = document.scrollingElement) {
-  const tops = new Map([...document.querySelectorAll("[data-steady]")].map((each) => [each, topOf(each)]));
+  const tops = new Map([...document.querySelectorAll("[data-steady]")].map((element) => [element, topOf(element)]));
   change();
-  const used = steadyInUse();
-  if (used) scroller.scrollTop += topOf(used) - tops.get(used);
+  const usedElement = steadyInUse();
+  if (usedElement) scroller.scrollTop += topOf(usedElement) - tops.get(usedElement);
   for (const [element, top] of tops) if (Math.abs(topOf(element) - top) > SLACK_PX) markMoved(element);
 }
 

@@ -15,17 +15,17 @@ const pageOwner = document.querySelector("meta[name=outbox]")?.dataset.owner;
 const prefixOf = (owner) => `unsent ${owner} `;
 const ignore = () => null; // the storage is full or forbidden
 const unlockers = new Map(); // by the keys of this page's notes
-const lost = new Map();
+const lostNotes = new Map();
 let listener = null;
 
-async function write(key, place, texts) {
+async function write(key, pagePath, texts) {
   const unlocked = new Promise((resolve) => unlockers.set(key, resolve));
   navigator.locks.request(key, () => unlocked).catch(ignore);
-  localStorage.setItem(key, place);
+  localStorage.setItem(key, pagePath);
   const user = texts && (await read("notes", "key"));
   if (user?.owner !== pageOwner) return;
-  const box = await encrypt(user.key, new TextEncoder().encode(JSON.stringify({ place, ...texts })));
-  await transact("readwrite", ({ notes }) => localStorage.getItem(key) === place && notes.put(box, key));
+  const box = await encrypt(user.key, new TextEncoder().encode(JSON.stringify({ place: pagePath, ...texts })));
+  await transact("readwrite", ({ notes }) => localStorage.getItem(key) === pagePath && notes.put(box, key));
 }
 
 // Returns the key of a new note. `texts` are {title, label}.
@@ -54,15 +54,16 @@ export function endNote(key) {
 }
 
 function unlist(key) {
-  if (lost.delete(key)) listener?.([...lost.values()]);
+  if (lostNotes.delete(key)) listener?.([...lostNotes.values()]);
 }
 
+// Returns a note from both of its copies. Falsy if it has ended.
 async function noteOf(key, user) {
   const box = await read("notes", key).catch(ignore);
   const note = box && JSON.parse(new TextDecoder().decode(await decrypt(user.key, box)));
-  const place = localStorage.getItem(key);
-  if (place === ENDED) return erase(key);
-  return (note || place) && { key, place, wasPosted: !key.endsWith(UNPOSTED), ...note };
+  const pagePath = localStorage.getItem(key);
+  if (pagePath === ENDED) return erase(key);
+  return (note || pagePath) && { key, place: pagePath, wasPosted: !key.endsWith(UNPOSTED), ...note };
 }
 
 // Calls `visit` with each of the present notes of other pages, once it has lost its page.
@@ -96,9 +97,9 @@ export function endArrived(hasArrived) {
 
 // Calls the listener with the notes that have lost their page, whenever they change.
 export function watchLost(onChange) {
-  const list = (note) => onChange([...lost.set(note.key, note).values()]);
+  const list = (note) => onChange([...lostNotes.set(note.key, note).values()]);
   const find = () => {
-    [...lost.keys()].forEach(unlist);
+    [...lostNotes.keys()].forEach(unlist);
     visitLost(list).catch(ignore);
   };
   listener = onChange;

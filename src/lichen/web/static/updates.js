@@ -23,6 +23,7 @@ const post = (path, value, options) =>
     ...options,
   });
 
+// The stream opens without watches. They are posted to its path once the peer's first "ping" has come.
 export function openStream({ takeWatches, hear, lose }) {
   const path = `/live?stream=${crypto.randomUUID()}`;
   const source = new EventSource(withOwner(path));
@@ -74,8 +75,8 @@ export function openStream({ takeWatches, hear, lose }) {
 }
 
 // Returns a list of {watch, answer, digest}, or null if the request fails.
-export async function poll(question, options) {
-  const response = await post(POLL_PATH, question, options);
+export async function poll(body, options) {
+  const response = await post(POLL_PATH, body, options);
   return response?.ok ? response.json().catch(() => null) : null;
 }
 
@@ -92,11 +93,14 @@ export function startPolling({ takeWatches, hear, lose }) {
 
   async function pollOnce() {
     readWatches();
-    const own = new AbortController();
+    const controller = new AbortController();
     const started = performance.now();
-    request = own;
-    const updates = await poll({ watches, digests, waits: true }, { signal: own.signal, patience_ms: SILENCE_MS });
-    if (own.signal.aborted) return;
+    request = controller;
+    const updates = await poll(
+      { watches, digests, waits: true },
+      { signal: controller.signal, patience_ms: SILENCE_MS },
+    );
+    if (controller.signal.aborted) return;
     if (!updates) return lose(false);
     pause(updates.length > 0 ? PAUSE_MS : Math.max(PAUSE_MS, started + IDLE_PAUSE_MS - performance.now()));
     for (const update of updates) {

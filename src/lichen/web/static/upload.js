@@ -20,8 +20,9 @@ const PROBLEMS = {
 const transfers = new Map(); // by id: those that are under way or have succeeded
 
 // Returns the peer's answer, {markdown, located} or {fault, consent}, or else {problem}: one of
-// PROBLEMS, or "failed". A second call with the same `id` joins the first, so that a file is sent
-// once although it passes from a composer to the outbox.
+// PROBLEMS, or "failed". "line" means that the connection failed, and "out" that the session has ended. A
+// second call with the same `id` joins the first, so that a file is sent once although it passes from a
+// composer to the outbox.
 export async function upload(file, { id = Symbol(), signal, onProgress, ...options } = {}) {
   if (signal?.aborted) return { problem: "line" };
   const transfer = transfers.get(id) ?? start(bodyOf(file, options));

@@ -19,9 +19,9 @@ export async function refusalOf(file, ready, limits) {
     .arrayBuffer()
     .catch(() => null);
   if (!bytes) return limits.unreadable;
-  const start = String.fromCharCode(...new Uint8Array(bytes));
-  if (HEIC.test(start) && limits.noHeic) return limits.noHeic;
-  if (HEIC.test(start) || PICTURE.test(start)) return sizeRefusal(await ready, limits.pictureMost, limits);
+  const firstBytes = String.fromCharCode(...new Uint8Array(bytes));
+  if (HEIC.test(firstBytes) && limits.noHeic) return limits.noHeic;
+  if (HEIC.test(firstBytes) || PICTURE.test(firstBytes)) return sizeRefusal(await ready, limits.pictureMost, limits);
   return limits.noPicture ?? sizeRefusal(file, limits.most, limits);
 }
 

@@ -14,7 +14,7 @@ import { fill, refusalOf } from "./upload_checks.js";
 const TIMED_RETRIES_MAX = 5; // each costs mobile data; later ones need a tap, or a line that is back
 
 const unfinished = new Set();
-let last = Promise.resolve();
+let lastUpload = Promise.resolve();
 let lastPrepared = Promise.resolve();
 
 const unfinishedIn = (form) => [...unfinished].filter((row) => row.form === form);
@@ -47,13 +47,16 @@ export async function uploadsEnded(form) {
   return (await Promise.all(unfinishedIn(form).map((row) => row.ended))).every(Boolean);
 }
 
+// Disables the submit buttons without data-send while files are unfinished, and enables the same ones
+// afterwards.
 function holdButtons(form) {
   for (const button of form.querySelectorAll("button:not([type=button], [disabled], [data-send]), [data-waits]")) {
     button.disabled = button.toggleAttribute("data-waits", hasUnfinished(form));
   }
 }
 
-// Scaling keeps the page busy, so each photo waits until the outbox has nothing left to store.
+// Stores a row's file for the outbox, and resolves to its shrunk version. Scaling keeps the page busy, so
+// each photo waits until the outbox has nothing left to store.
 function keepAndPrepare(row) {
   lastPrepared = Promise.all([keepChosen(row), lastPrepared])
     .then(stored)
@@ -89,8 +92,10 @@ class Row {
     showCount(this.box);
     this.ready = this.hasOutbox ? keepAndPrepare(this) : prepare(this.file);
     this.ready.then((file) => Object.assign(this, { file, isPrepared: true }));
-    const checked = refusalOf(this.file, this.ready, this.box.dataset).then((fault) => fault && this.refuse({ fault }));
-    last = Promise.all([checked, last])
+    const checked = refusalOf(this.file, this.ready, this.box.dataset).then(
+      (refusal) => refusal && this.refuse({ fault: refusal }),
+    );
+    lastUpload = Promise.all([checked, lastUpload])
       .then(() => this.send())
       .catch((error) => {
         this.refuse({ fault: this.box.dataset.failed });
@@ -119,7 +124,8 @@ class Row {
       isPicture: isSingle(this.box),
       hasConsent: this.hasConsent,
       signal: this.controller.signal,
-      onProgress: (part) => (part < 1 ? this.bar.setAttribute("value", part) : this.bar.removeAttribute("value")),
+      onProgress: (fraction) =>
+        fraction < 1 ? this.bar.setAttribute("value", fraction) : this.bar.removeAttribute("value"),
     });
   }
 
@@ -142,11 +148,12 @@ class Row {
     this.announce(answer.markdown.startsWith("![](") && !isSingle(this.box) ? `${added} ${asks}` : added);
   }
 
-  refuse({ fault, consent }) {
+  // Shows why the file is refused. `consent` is the label of a button that uploads it anyway.
+  refuse({ fault: refusal, consent }) {
     if (!unfinished.has(this)) return;
     this.end();
     this.item.toggleAttribute("data-refused", true);
-    this.showFault(fault, { mayRetry: Boolean(consent) });
+    this.showFault(refusal, { mayRetry: Boolean(consent) });
     if (!consent) return;
     this.retryButton.textContent = consent;
     this.retryButton.onclick = () => {
@@ -167,6 +174,7 @@ class Row {
     showCount(this.box);
   }
 
+  // Ends the file's time as unfinished. Its row stays in the list.
   end() {
     unfinished.delete(this);
     if (this.hasOutbox) dropChosen(this);

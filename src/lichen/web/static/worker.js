@@ -54,16 +54,18 @@ async function fetchPage({ request, preloadResponse }) {
   return response.type === "error" ? null : response; // Firefox does not reject
 }
 
+// Returns the peer's page; failing that the kept page, the offline page, or the error of a proxy or the
+// browser.
 async function navigate(event) {
-  const coming = fetchPage(event).catch(() => null);
+  const pagePromise = fetchPage(event).catch(() => null);
   const { pathname, search } = new URL(event.request.url);
-  const response = await unlessSilent(coming, pathname);
+  const response = await unlessSilent(pagePromise, pathname);
   if (isFromPeer(response)) return response;
-  const kept = await keptPage(pathname + search).catch(() => null);
-  if (kept) return kept;
-  const copy = await stored(OFFLINE_PAGE).catch(() => null);
-  if (copy) return new Response(copy.body, { status: 503, headers: copy.headers });
-  return (await coming) ?? leaveToBrowser(event.request);
+  const keptResponse = await keptPage(pathname + search).catch(() => null);
+  if (keptResponse) return keptResponse;
+  const storedResponse = await stored(OFFLINE_PAGE).catch(() => null);
+  if (storedResponse) return new Response(storedResponse.body, { status: 503, headers: storedResponse.headers });
+  return (await pagePromise) ?? leaveToBrowser(event.request);
 }
 
 const keptNames = async () => (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
@@ -87,20 +89,22 @@ async function keptPages() {
   return { cacheName, pages };
 }
 
+// Returns a response with the kept page or its redirect. Falsy if the path is not kept.
 async function keptPage(path) {
   const { cacheName, pages } = await keptPages();
   if (pages[path]?.location) return Response.redirect(pages[path].location);
-  const copy = pages[path] && (await caches.match(path, { cacheName }));
-  return copy && new Response(copy.body, { headers: copy.headers });
+  const storedResponse = pages[path] && (await caches.match(path, { cacheName }));
+  return storedResponse && new Response(storedResponse.body, { headers: storedResponse.headers });
 }
 
-// Waits for a page for as long as the peer answers other requests: a backup takes its time. The
-// offline page's own attempts are never given up, so that the slowest line gets through.
-async function unlessSilent(coming, path) {
+// Resolves like `pagePromise` for as long as the peer answers other requests, since a backup takes its time,
+// and otherwise to null. The offline page's own attempts are never given up, so that the slowest line gets
+// through.
+async function unlessSilent(pagePromise, path) {
   const startedAt = performance.now();
-  const ended = coming.then(() => true);
+  const ended = pagePromise.then(() => true);
   const isRetry = () => lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS;
-  if (await Promise.race([ended, pause(AWAY_MS)])) return coming;
+  if (await Promise.race([ended, pause(AWAY_MS)])) return pagePromise;
   // A computer that is off may leave connections unanswered, and each page would wait for that anew.
   const isAway = awayAt > startedAt - RETRY_NOTICE_MS && !isRetry();
   const isKept = (await keptPages().catch(() => null))?.pages[path];
@@ -110,12 +114,13 @@ async function unlessSilent(coming, path) {
     if (isRetry()) break;
     if (!(await Promise.race([ended, isPeerThere(), pause(silence_ms)]))) return null;
   }
-  return coming;
+  return pagePromise;
 }
 
 const isPeerThere = () => fetch("/-/poll", { method: "HEAD", cache: "no-store" }).then(isFromPeer, () => false);
 
-// Only for a request of its own does the browser say what is wrong, such as the certificate.
+// Redirects to an address that this worker ignores. Only for a request of its own does the browser say what
+// is wrong, such as the certificate.
 function leaveToBrowser(request) {
   const url = new URL(request.url);
   url.searchParams.set(DIRECT, "");

@@ -20,8 +20,8 @@ async function openNotifiedPage(path) {
   const url = new URL(path, location.origin);
   if (url.origin !== location.origin) return;
   const windows = await self.clients.matchAll({ type: "window", includeUncontrolled: true });
-  const open = windows.find((each) => each.url === url.href);
-  await (open ? open.focus() : self.clients.openWindow(url.href));
+  const openWindow = windows.find((client) => client.url === url.href);
+  await (openWindow ? openWindow.focus() : self.clients.openWindow(url.href));
 }
 
 addEventListener("notificationclick", (event) => {

@@ -1,14 +1,16 @@
-// Desktop notifications, if they are turned on in this browser.
+// Desktop notifications, if they are turned on in this browser. web/layout.html loads this module.
 //
-// A background tab has no live connection, so it polls the peer. All tabs
-// share one cursor into the log, and take turns, so that no notification is repeated.
+// A background tab has no live connection, so it polls the peer. All tabs share one cursor into the log, in
+// localStorage, and take turns, so that no notification is repeated. The button #notify is the switch. An
+// element with data-notify is shown only in the states that it lists: unable, denied, on or off.
 
 import { owner, ownerHeaders } from "../reach.js";
 
 const ASK_MS = 10_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
 
-function record() {
+// Returns the cursor that the tabs share, or null if notifications are off.
+function readRecord() {
   try {
     return JSON.parse(localStorage.getItem(KEY));
   } catch {
@@ -21,7 +23,7 @@ function state() {
   if (!("Notification" in window && navigator.locks) || /Android|iPhone|iPad/.test(navigator.userAgent))
     return "unable";
   if (Notification.permission === "denied") return "denied";
-  return Notification.permission === "granted" && record() ? "on" : "off";
+  return Notification.permission === "granted" && readRecord() ? "on" : "off";
 }
 
 function showState() {
@@ -30,35 +32,36 @@ function showState() {
   }
 }
 
-async function ask() {
-  const { after = "", update = "", at = 0, pauseMs = 0 } = record() ?? {};
+// Asks the peer for news since the cursor, unless the pause that the peer last asked for still lasts.
+async function fetchNews() {
+  const { after = "", update = "", at = 0, pauseMs = 0 } = readRecord() ?? {};
   if (Math.abs(Date.now() - at) < pauseMs) return;
-  const told = await fetch(`/activity/news?after=${after}&update=${update}`, { headers: ownerHeaders })
+  const answer = await fetch(`/activity/news?after=${after}&update=${update}`, { headers: ownerHeaders })
     .then((response) => (response.ok ? response.json() : null))
     .catch(() => null);
-  if (told === null || state() !== "on") return;
-  const next = { after: told.after, update: told.update, at: Date.now(), pauseMs: told.pauseMs };
+  if (answer === null || state() !== "on") return;
+  const next = { after: answer.after, update: answer.update, at: Date.now(), pauseMs: answer.pauseMs };
   localStorage.setItem(KEY, JSON.stringify(next));
-  if (told.news) notify(told.news);
+  if (answer.news) notify(answer.news);
 }
 
 function notify({ title, body, path }) {
-  const shown = new Notification(title, { body, tag: KEY, renotify: true });
-  shown.addEventListener("click", () => {
+  const notification = new Notification(title, { body, tag: KEY, renotify: true });
+  notification.addEventListener("click", () => {
     open(path); // in a tab of its own: somebody may be writing in this one
-    shown.close();
+    notification.close();
   });
 }
 
-async function askInTurn() {
+async function fetchNewsInTurn() {
   if (state() === "on")
-    await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask()).catch(() => null);
+    await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && fetchNews()).catch(() => null);
 }
 
 document.getElementById("notify")?.addEventListener("click", async () => {
   if (state() === "on") localStorage.removeItem(KEY);
   else if ((await Notification.requestPermission()) === "granted") localStorage.setItem(KEY, "{}");
-  await askInTurn();
+  await fetchNewsInTurn();
   showState();
 });
 
@@ -71,4 +74,4 @@ const page = document.getElementById("page");
 if (document.getElementById("notice-line")) {
   new MutationObserver(showState).observe(page, { childList: true, subtree: true });
 }
-setInterval(askInTurn, ASK_MS);
+setInterval(fetchNewsInTurn, ASK_MS);

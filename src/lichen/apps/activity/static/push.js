@@ -1,4 +1,7 @@
-// The form that turns Web Push on for this device, and the suggestion to do so.
+// The form #push that turns Web Push on for this device, and the suggestion #push-tip to do so.
+//
+// A part of the form with data-push is shown only in the states that it lists: on, off, busy, failed,
+// certificate, or a result of `obstacle`.
 
 import { submit } from "../compat.js";
 import { isNoted, note } from "../device.js";
@@ -21,11 +24,12 @@ async function findState() {
   }
 }
 
-function show(next) {
-  state = next;
+function show(newState) {
+  state = newState;
   for (const part of form.querySelectorAll("[data-push]")) part.hidden = !part.dataset.push.split(" ").includes(state);
 }
 
+// Stops the first click, subscribes, and then presses the button again with the subscription in the form.
 async function turnOn(event) {
   const button = event.currentTarget;
   if (form.elements.address.value) return; // the browser has subscribed, so the form is sent

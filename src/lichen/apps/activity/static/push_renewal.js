@@ -2,6 +2,9 @@
 //
 // Only the peer knows whether the signed-in person wants notifications. If they do and the
 // subscription is lost, a page makes a new one. Where it cannot, Home has a notice with a button.
+//
+// That notice is the template #push-notice, whose parts with data-push are shown while busy or after a
+// failure.
 
 import { timeout } from "../compat.js";
 import { ask } from "../reach.js";
@@ -13,7 +16,7 @@ const ANSWER_MS = 45_000; // the peer may wait 30 seconds for the push service
 
 const template = document.getElementById("push-notice");
 const notice = template && document.importNode(template.content.firstElementChild, true);
-let known = null; // the peer's last answer: {address, key, needsTap}, or null if notifications are off
+let peerRecord = null; // the peer's last answer: {address, key, needsTap}, or null if notifications are off
 let hasFailed = false;
 let isBusy = false;
 
@@ -24,44 +27,47 @@ async function request(path, fields) {
   return response;
 }
 
-// Two tabs would end each other's new subscription. Where storage is forbidden, so are locks.
+// Runs `work` once, under a lock if possible: two tabs would end each other's new subscription. Where storage
+// is forbidden, so are locks.
 function inTurn(work) {
   let result = null;
   const once = () => (result ??= work());
   return navigator.locks?.request("push", once).catch(once) ?? once();
 }
 
+// Subscribes, and gives the subscription to the peer together with the further form `fields`.
 async function renew(fields) {
-  const subscription = await subscribe(known.key, { mayKeep: Boolean(known.address) });
+  const subscription = await subscribe(peerRecord.key, { mayKeep: Boolean(peerRecord.address) });
   const response = await request(PATH, { ...fields, address: JSON.stringify(subscription) });
-  known = await response.json();
+  peerRecord = await response.json();
 }
 
 async function isWorking() {
-  if (!known.address || obstacle() === "denied") return false;
+  if (!peerRecord.address || obstacle() === "denied") return false;
   if (obstacle()) return true; // a tab of Safari may share its session with the app on the home screen
   const manager = await pushManager();
-  return isAt(await manager.getSubscription(), known.address);
+  return isAt(await manager.getSubscription(), peerRecord.address);
 }
 
-// Returns whether notifications are as their user chose.
+// Subscribes or unsubscribes to match the peer's record. Returns false if that needs the user.
 async function repair() {
-  if (!known) {
+  if (!peerRecord) {
     await unsubscribe().catch(() => null);
     return true;
   }
   if (await isWorking()) return true;
-  if (hasFailed || known.needsTap || obstacle() || window.Notification?.permission !== "granted") return false;
+  if (hasFailed || peerRecord.needsTap || obstacle() || window.Notification?.permission !== "granted") return false;
   await renew();
   return true;
 }
 
+// Fetches and returns the peer's record. Shows the notice if the subscription cannot be repaired.
 async function check() {
-  known = await (await request(PATH)).json();
+  peerRecord = await (await request(PATH)).json();
   hasFailed = !(await repair().catch(() => false));
   if (hasFailed) template?.after(notice);
   else notice?.remove();
-  return known;
+  return peerRecord;
 }
 
 function show(state) {

@@ -1,10 +1,11 @@
-// This browser's subscription at its push service.
+// This browser's subscription at its push service, for push.js and push_renewal.js.
 
 import { isStandalone, register, settled } from "../device.js";
 
 const SUBSCRIBE_MS = 30_000; // a browser that cannot reach its push service may never answer
 
-// Returns why this browser cannot subscribe, as far as it says so unasked.
+// Returns why this browser cannot subscribe, as far as that is known without trying, or else null: "denied",
+// "unable", or "home-screen" if the site must first be added to the home screen of an iPhone or iPad.
 export function obstacle() {
   if (navigator.serviceWorker && window.PushManager && window.Notification) {
     return Notification.permission === "denied" ? "denied" : null;
@@ -22,8 +23,12 @@ export async function pushManager() {
 // Returns whether a subscription is the one whose JSON the peer has.
 export function isAt(subscription, address) {
   if (!subscription || !address) return false;
-  const [own, known] = [JSON.stringify(subscription), address].map((json) => JSON.parse(json));
-  return own.endpoint === known.endpoint && own.keys.p256dh === known.keys.p256dh && own.keys.auth === known.keys.auth;
+  const [inBrowser, onPeer] = [JSON.stringify(subscription), address].map((json) => JSON.parse(json));
+  return (
+    inBrowser.endpoint === onPeer.endpoint &&
+    inBrowser.keys.p256dh === onPeer.keys.p256dh &&
+    inBrowser.keys.auth === onPeer.keys.auth
+  );
 }
 
 async function replaceSubscription(key, mayKeep) {
@@ -32,16 +37,17 @@ async function replaceSubscription(key, mayKeep) {
   const options = { userVisibleOnly: true, applicationServerKey: key };
   const present = await manager.getSubscription();
   // The browser returns the present subscription, unless that was made with another key.
-  const kept = present && mayKeep && (await manager.subscribe(options).catch(() => null));
-  if (kept) return kept;
+  const reused = present && mayKeep && (await manager.subscribe(options).catch(() => null));
+  if (reused) return reused;
   await present?.unsubscribe();
   return manager.subscribe(options);
 }
 
-// Returns a subscription for the peer's key: a new one, since a browser does not know when its own is gone.
+// Returns a subscription for the peer's key. Without `mayKeep` it is a new one, since a browser does not know
+// when the push service has ended the present one.
 export function subscribe(key, { mayKeep = false } = {}) {
-  const late = new Promise((_resolve, reject) => setTimeout(reject, SUBSCRIBE_MS, new Error("No subscription")));
-  return Promise.race([replaceSubscription(key, mayKeep), late]);
+  const deadline = new Promise((_resolve, reject) => setTimeout(reject, SUBSCRIBE_MS, new Error("No subscription")));
+  return Promise.race([replaceSubscription(key, mayKeep), deadline]);
 }
 
 // Ends the subscription, and removes its notifications: they may be for the browser's previous user.
@@ -50,5 +56,5 @@ export async function unsubscribe() {
   const present = await registration?.pushManager.getSubscription();
   if (!present) return;
   await present.unsubscribe();
-  for (const shown of await registration.getNotifications()) shown.close();
+  for (const notification of await registration.getNotifications()) notification.close();
 }

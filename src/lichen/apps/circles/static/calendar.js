@@ -1,5 +1,5 @@
-// A month in which days are picked. A day is a text such as "2031-05-17", so days sort as texts and
-// the browser's time zone plays no part.
+// The month in which picker.js lets days be picked. A day is a text such as "2031-05-17", so days sort as
+// texts and the browser's time zone plays no part.
 //
 // Keys: arrows move by a day or a week, Home and End within the week, Page Up and Page Down by a
 // month; Space and Enter pick.
@@ -9,6 +9,7 @@ const dayAt = (ms) => new Date(ms).toISOString().slice(0, 10);
 const monthOf = (day) => day.slice(0, 7);
 export const daysLater = (day, days) => dayAt(Date.parse(day) + days * DAY_MS);
 
+// Returns the same date in another month, or that month's last day if it is too short.
 function monthsLater(day, months) {
   const [year, month, date] = day.split("-").map(Number);
   return dayAt(Math.min(Date.UTC(year, month - 1 + months, date), Date.UTC(year, month + months, 0)));
@@ -25,7 +26,10 @@ export function formatter(locale, parts) {
   return (when) => format.format(new Date(when));
 }
 
-// Fills an element, beginning at the day `start`. Returns a function that marks the picked days.
+// Draws a calendar, beginning at the day `start`. Returns a function that marks the picked days anew.
+//
+// `element` has an empty table, the heading #month, and two buttons with data-turn. In `firstWeekday` Monday
+// is 0. Days before `earliest` are disabled. `toggle` is called with a day that is clicked.
 export function openCalendar(element, { locale, firstWeekday, today, earliest, start, isOffered, isPicked, toggle }) {
   const table = element.querySelector("table");
   const [back, forward] = element.querySelectorAll("[data-turn]");
@@ -33,8 +37,8 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
   const weekStart = (day) => daysLater(day, -((new Date(day).getUTCDay() + 13 - firstWeekday) % 7));
   const weekOf = (day) => Array.from({ length: 7 }, (_, index) => daysLater(weekStart(day), index));
   const buttonOf = (day) => table.querySelector(`[value="${day}"]`);
-  const allowed = (day) => (day < earliest ? earliest : day);
-  let cursor = allowed(start); // the one day that Tab reaches
+  const notTooEarly = (day) => (day < earliest ? earliest : day);
+  let cursor = notTooEarly(start); // the one day that Tab reaches
   let month = monthOf(weekOf(cursor).at(-1)); // in the last days of a month, the next one
 
   function drawHead() {
@@ -64,14 +68,14 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
     back.setAttribute("aria-disabled", month <= monthOf(earliest));
     table.tBodies[0]?.remove();
     const body = table.createTBody();
-    for (let first = weekStart(`${month}-01`); monthOf(first) <= month; first = daysLater(first, 7)) {
+    for (let firstDay = weekStart(`${month}-01`); monthOf(firstDay) <= month; firstDay = daysLater(firstDay, 7)) {
       const row = body.insertRow();
-      for (const day of weekOf(first)) row.insertCell().append(dayButton(day));
+      for (const day of weekOf(firstDay)) row.insertCell().append(dayButton(day));
     }
-    mark();
+    markDays();
   }
 
-  function mark() {
+  function markDays() {
     for (const button of table.querySelectorAll("button")) {
       button.setAttribute("aria-pressed", isPicked(button.value));
       button.classList.toggle("offered", isOffered(button.value));
@@ -81,16 +85,17 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
   }
 
   function turnTo(day) {
-    cursor = allowed(day);
+    cursor = notTooEarly(day);
     month = monthOf(cursor);
     drawMonth();
   }
 
+  // Returns the day to which a key leads from `day`, or undefined for a key that does not move.
   function targetOf(key, day) {
-    const right = document.dir === "rtl" ? -1 : 1;
+    const rightStep = document.dir === "rtl" ? -1 : 1;
     return {
-      ArrowRight: daysLater(day, right),
-      ArrowLeft: daysLater(day, -right),
+      ArrowRight: daysLater(day, rightStep),
+      ArrowLeft: daysLater(day, -rightStep),
       ArrowDown: daysLater(day, 7),
       ArrowUp: daysLater(day, -7),
       Home: weekOf(day).at(0),
@@ -104,8 +109,8 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
     const target = targetOf(event.key, event.target.value);
     if (!target || event.altKey || event.ctrlKey || event.metaKey) return;
     event.preventDefault();
-    cursor = allowed(target);
-    if (buttonOf(cursor)) mark();
+    cursor = notTooEarly(target);
+    if (buttonOf(cursor)) markDays();
     else turnTo(cursor);
     buttonOf(cursor).focus();
   });
@@ -119,5 +124,5 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
   }
   drawHead();
   drawMonth();
-  return mark;
+  return markDays;
 }

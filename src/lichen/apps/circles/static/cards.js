@@ -1,8 +1,10 @@
-// The cards of card.html. Without this module a tap loads the page again.
+// The cards of card.html: forms that show a poll, with a button (.poll-row) for each option. Without this
+// module a tap loads the page again.
 //
-// A tap is shown at once, and goes into the outbox. The results of a card's requests are shown one
-// at a time. They change only texts and attributes, so the focus and the rows stay. A new wording or
-// new dates would move the rows, and wait behind a button.
+// A tap is shown at once, by data-wanted on the rows, and goes into the outbox as an item. The results of a
+// card's requests are shown one at a time. They change only texts and attributes, so the focus and the rows
+// stay. A new wording or new dates would move the rows. They change the card's data-shape, and wait behind a
+// button (.poll-changed).
 
 import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
@@ -13,11 +15,11 @@ import { keepSteady } from "../steady.js";
 
 const DOUBLE_TAP_MS = 500;
 const LOOKING_MS = 5000; // after a tap; a later refusal stays in the outbox, since nobody may see it
-const FAULT_MS = 10_000; // then the result beneath it shows again
+const ERROR_MS = 10_000; // then the result beneath it shows again
 
 const queues = new WeakMap();
 const timers = new WeakMap();
-const faults = new WeakMap();
+const errorTexts = new WeakMap();
 const tappedAt = new WeakMap();
 const tappedCards = new Map(); // by the ids of this page's items that have never waited
 let items = [];
@@ -32,18 +34,21 @@ const selectorOf = (row) =>
 const rowsOf = (card) => [...card.querySelectorAll("button.poll-row")];
 const rowOf = (card, item) => card.querySelector(item.row);
 
-function complain(card, text) {
-  faults.set(card, text);
+// Shows an error on a card for `ERROR_MS`. An empty text removes the error.
+function showError(card, text) {
+  errorTexts.set(card, text);
   clearTimeout(timers.get(card));
   showItems(card);
   if (!text) return;
-  timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
+  timers.set(card, setTimeout(showError, ERROR_MS, card, ""));
   card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
 }
 
+// Returns the path that renders a card. `rows` names the options to keep; with "" the peer chooses them.
+// The poll's own page shows all.
 function pathOf(card, rows = card.dataset.rows ?? "") {
-  const { id, place } = card.dataset;
-  return `/questions/${id}/card?${new URLSearchParams({ place, rows: place === "page" ? "" : rows })}`; // a page shows all
+  const { id, place: cardPlace } = card.dataset;
+  return `/questions/${id}/card?${new URLSearchParams({ place: cardPlace, rows: cardPlace === "page" ? "" : rows })}`;
 }
 
 // Returns the card as it is now, or null if the peer is out of reach.
@@ -53,17 +58,19 @@ async function load(card, rows) {
   return text ? new DOMParser().parseFromString(text, "text/html").querySelector(".poll-card") : null;
 }
 
-function copy(shown, renewed) {
-  if (!renewed || shown.matches("[data-local], [type=hidden]")) return;
+// Copies the attributes and texts of `renewed`, which has the same structure. Leaves alone hidden fields, and
+// the elements with data-local, which this module writes.
+function copyInto(element, renewed) {
+  if (!renewed || element.matches("[data-local], [type=hidden]")) return;
   for (const { name, value } of renewed.attributes)
-    if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
-  shown.toggleAttribute("disabled", renewed.hasAttribute("disabled"));
-  if (shown.childNodes.length !== renewed.childNodes.length && !shown.childElementCount)
-    shown.textContent = renewed.textContent;
-  shown.childNodes.forEach((node, place) => {
-    const other = renewed.childNodes[place];
-    if (node instanceof Element) copy(node, other);
-    else if (node.data !== other.data) node.data = other.data;
+    if (element.getAttribute(name) !== value) element.setAttribute(name, value);
+  element.toggleAttribute("disabled", renewed.hasAttribute("disabled"));
+  if (element.childNodes.length !== renewed.childNodes.length && !element.childElementCount)
+    element.textContent = renewed.textContent;
+  element.childNodes.forEach((node, index) => {
+    const renewedNode = renewed.childNodes[index];
+    if (node instanceof Element) copyInto(node, renewedNode);
+    else if (node.data !== renewedNode.data) node.data = renewedNode.data;
   });
 }
 
@@ -72,11 +79,12 @@ function replace(card, renewed) {
   document.dispatchEvent(new Event("inserted"));
 }
 
+// Updates a card in place, or offers the button that replaces it if its shape has changed.
 function show(card, renewed) {
   const foot = card.querySelector(".poll-foot");
   if (!foot) return keepSteady(() => replace(card, renewed)); // the poll was not indexed yet
   foot.style.blockSize = `${foot.getBoundingClientRect().height}px`;
-  if (card.dataset.shape === renewed.dataset.shape) copy(card, renewed);
+  if (card.dataset.shape === renewed.dataset.shape) copyInto(card, renewed);
   else if (!foot.querySelector(".poll-changed")) foot.append(foot.querySelector("template").content.cloneNode(true));
 }
 
@@ -91,10 +99,10 @@ function anticipate(card, item) {
   button.dataset.wanted = !("drop" in item.fields);
 }
 
-// An answer from the grid says no to the dates that it lacks.
+// Does the same as `anticipate` for an answer from grid.js, which says no to the dates that it lacks.
 function anticipateGrid(card, { fields }) {
   const isChosen = (index) => (fields[`date-${index}`] ?? "no") !== "no";
-  const hasNone = !Object.entries(fields).some(([name, mark]) => name.startsWith("date-") && mark !== "no");
+  const hasNone = !Object.entries(fields).some(([name, choice]) => name.startsWith("date-") && choice !== "no");
   for (const row of rowsOf(card)) row.dataset.wanted = row.matches(".none") ? hasNone : isChosen(row.value);
 }
 
@@ -107,11 +115,12 @@ function showStopped(card, stopped) {
   fillList(list, stopped);
 }
 
+// Shows a card's items of the outbox: the marks that they will set, and why any is not sent yet.
 function showItems(card) {
-  const fault = card.querySelector(".poll-fault");
-  const own = items.filter((item) => isOf(card, item));
-  if (!fault || (own.length === 0 && !faults.has(card))) return; // the peer may have rendered a fault
-  const waiting = own.filter((item) => !isStopped(item));
+  const errorLine = card.querySelector(".poll-fault");
+  const cardItems = items.filter((item) => isOf(card, item));
+  if (!errorLine || (cardItems.length === 0 && !errorTexts.has(card))) return; // the peer may have rendered a fault
+  const waiting = cardItems.filter((item) => !isStopped(item));
   for (const row of rowsOf(card)) {
     row.removeAttribute("aria-busy");
     delete row.dataset.wanted;
@@ -119,16 +128,17 @@ function showItems(card) {
   for (const item of waiting) anticipate(card, item);
   const late = waiting.find((item) => isAway || item.isLate || item.isVolatile || !tappedCards.has(item.id));
   if (late) for (const { id } of waiting) tappedCards.delete(id);
-  faults.set(card, faults.get(card) ?? "");
-  setText(fault, faults.get(card) || (late ? statusOf(late) : ""));
+  errorTexts.set(card, errorTexts.get(card) ?? "");
+  setText(errorLine, errorTexts.get(card) || (late ? statusOf(late) : ""));
   showStopped(
     card,
-    own.filter((item) => isStopped(item) && !tappedCards.has(item.id) && !isListed(item)),
+    cardItems.filter((item) => isStopped(item) && !tappedCards.has(item.id) && !isListed(item)),
   );
 }
 
 const showAll = () => cards().forEach(showItems);
 
+// Returns the form fields to post for a tap on `button`.
 function fieldsOf(card, button) {
   const fields = { ...Object.fromEntries(formData(card, button)), "outbox-replaces": card.dataset.replaces };
   const { wanted } = button.dataset;
@@ -146,11 +156,12 @@ function amountOf(card, typed) {
   return typed.includes(field.dataset.unit) ? typed : field.dataset.pattern.replace("{n}", () => typed);
 }
 
+// Puts a tap into the outbox, unless it repeats the last one that waits for this card.
 function tap(card, button) {
   const fields = fieldsOf(card, button);
   const row = selectorOf(button);
-  const own = items.filter((item) => isOf(card, item));
-  const last = own.filter((item) => !isStopped(item)).at(-1);
+  const cardItems = items.filter((item) => isOf(card, item));
+  const last = cardItems.filter((item) => !isStopped(item)).at(-1);
   if (JSON.stringify(last?.fields) === JSON.stringify(fields)) return;
   const option = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
   const amount = amountOf(card, fields.amount);
@@ -158,16 +169,17 @@ function tap(card, button) {
   const label = "drop" in fields ? texts.withdraws.replace("{choice}", () => choice) : choice;
   const title = card.querySelector(".poll-rows").getAttribute("aria-label");
   const isAlone = !button.matches(".several");
-  const place = card.getAttribute("action");
-  const item = add({ path: pathOf(card), fields, place, title, label, choice, row, isAlone });
-  for (const old of own.filter(isStopped)) if (supersedes(item, old)) discard(old.id);
+  const pollPath = card.getAttribute("action");
+  const item = add({ path: pathOf(card), fields, place: pollPath, title, label, choice, row, isAlone });
+  for (const old of cardItems.filter(isStopped)) if (supersedes(item, old)) discard(old.id);
   items = [...items, item];
   tappedCards.set(item.id, card);
   setTimeout(() => tappedCards.delete(item.id) && showAll(), LOOKING_MS);
-  complain(card, "");
+  showError(card, "");
 }
 
-// The card may have been loaded again since the tap, and then lacks the amount and what else was entered.
+// Returns a hidden form with the fields of an item. The card may have been loaded again since the tap, and
+// then lacks the amount and what else was entered.
 function formOf(card, { fields }) {
   const form = Object.assign(document.createElement("form"), { method: "post", action: card.action, hidden: true });
   for (const [name, value] of Object.entries(fields))
@@ -175,14 +187,16 @@ function formOf(card, { fields }) {
   return document.body.appendChild(form);
 }
 
+// Shows the peer's response to a tap: the updated card, a refusal, or the page that asks for consent.
 async function showAnswer(card, { item, result, reason, page }) {
   const isSeen = result === "refused" && tappedCards.get(item.id) === card && !document.hidden;
-  const isAsked = page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;
-  if (isSeen || isAsked) await discard(item.id);
-  if (isAsked) return showsQuestion(page, formOf(card, item));
+  const needsConsent =
+    page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;
+  if (isSeen || needsConsent) await discard(item.id);
+  if (needsConsent) return showsQuestion(page, formOf(card, item));
   const renewed = (item.path === pathOf(card) && page.querySelector(".poll-card")) || (await load(card));
   if (renewed) show(card, renewed);
-  if (isSeen) complain(card, textOf(page.querySelector(".poll-fault")) || reason);
+  if (isSeen) showError(card, textOf(page.querySelector(".poll-fault")) || reason);
   if (result !== "done") return;
   const status = textOf(card.querySelector(".poll-status"));
   const label = "drop" in item.fields ? texts.withdrawn : card.dataset.saved;
@@ -217,6 +231,7 @@ document.addEventListener("outbox-answer", ({ detail }) => {
   for (const card of cards()) if (isOf(card, detail.item)) inTurn(card, () => showAnswer(card, detail));
 });
 
+// live.js passes on the card's current stamp. The card is fetched only if its own differs.
 document.addEventListener("answer", ({ target: card, detail: stamp }) => {
   if (card.dataset.each !== "circles.cards") return;
   inTurn(card, async () => {
@@ -237,8 +252,8 @@ document.addEventListener("click", ({ target }) => {
   });
 });
 
-watch((all) => {
-  items = all;
+watch((allItems) => {
+  items = allItems;
   keepSteady(showAll);
 });
 document.addEventListener("peer", showAll);

@@ -1,5 +1,5 @@
-// Keeps what is typed into the form of a question across a reload. The copy is encrypted, and ends
-// with the tab. It is removed when the form is published or cancelled.
+// Keeps what is typed into the form of a question (form[data-draft] in fields.html) across a reload. The copy
+// is encrypted, and ends with the tab. It is removed when the form is published or cancelled.
 
 import { fetchKey, seal, unseal } from "../sealed.js";
 
@@ -15,6 +15,7 @@ let turn = 0; // only the latest change is stored, however long encrypting takes
 // Without storage or without the key, the form works but is not kept.
 const ignore = () => {};
 
+// Fills in the stored values, except in fields that the user has edited meanwhile.
 async function restore() {
   await fetchKey();
   const sealed = sessionStorage.getItem(key);
@@ -29,11 +30,11 @@ async function restore() {
 }
 
 async function save() {
-  const mine = ++turn;
+  const ownTurn = ++turn;
   await restored;
   const typed = Object.fromEntries(fields.map((field) => [nameOf(field), valueOf(field)]));
   const sealed = await seal(JSON.stringify(typed));
-  if (mine === turn) sessionStorage.setItem(key, sealed);
+  if (ownTurn === turn) sessionStorage.setItem(key, sealed);
 }
 
 async function discard() {

@@ -1,4 +1,5 @@
-// Filters the members while a search is typed, and shows a chosen photo before it is sent.
+// Filters the rows of #people by their data-words while a search is typed into #people-query. On the form of
+// a profile, shows the picture that is chosen in #photo before it is sent.
 
 import { typedSpellings } from "../search_keys.js";
 
@@ -8,15 +9,16 @@ const PREVIEW_PIXELS = 512;
 const inCapitals = (text) => text.toUpperCase().replace(/[^\p{L}\p{N} ]/gu, "");
 
 function filter(query) {
-  const wanted = query.value.split(/\s+/).map((word) => typedSpellings(word).map(inCapitals));
-  const isFound = (key) => wanted.every((word) => word.some((spelling) => key.includes(spelling)));
+  const spellingsByWord = query.value.split(/\s+/).map((typedWord) => typedSpellings(typedWord).map(inCapitals));
+  const isFound = (key) =>
+    spellingsByWord.every((wordSpellings) => wordSpellings.some((spelling) => key.includes(spelling)));
   const rows = [...document.querySelectorAll("#people [data-words]")];
   for (const row of rows) row.hidden = !isFound(row.dataset.words);
   document.getElementById("people-none").hidden = rows.some((row) => !row.hidden);
 }
 
 // The content security policy allows no blob: images, so the photo is drawn.
-async function drawn(file) {
+async function drawPreview(file) {
   const picture = await createImageBitmap(file);
   const canvas = document.createElement("canvas");
   const scale = PREVIEW_PIXELS / Math.max(picture.width, picture.height);
@@ -37,13 +39,13 @@ if (query) {
 
 const photo = document.getElementById("photo");
 if (photo) {
-  const saved = photo.previousElementSibling;
+  const savedPicture = photo.previousElementSibling;
   photo.classList.add("vh");
   // file_field.js sends this once it has shrunk or refused the photo.
   photo.addEventListener("chosen", async () => {
-    const shown = await drawn(photo.files[0]).catch(() => saved);
-    photo.previousElementSibling.replaceWith(shown);
+    const preview = await drawPreview(photo.files[0]).catch(() => savedPicture);
+    photo.previousElementSibling.replaceWith(preview);
     // If the browser cannot draw a file, the field shows its name.
-    photo.classList.toggle("vh", shown !== saved || !photo.files.length);
+    photo.classList.toggle("vh", preview !== savedPicture || !photo.files.length);
   });
 }

@@ -1,6 +1,11 @@
 // Picks days and their times without typing, by editing the lines of a text area, which is all that
 // the form sends. Lines in any other form than "2031-05-17 10:00-12:00 = 2", in which the day is
 // enough, are left to the peer.
+//
+// A *date* is one such line: a day, perhaps with a start, an end, and the number of people needed for a
+// shift. A day can have several dates. In fields.html, data-picker holds the text area's id, and
+// data-settings comes from pages/picker.py. Each change sends the event "picked", and draft.js sends
+// "restored".
 
 import { daysLater, formatter, openCalendar } from "./calendar.js";
 
@@ -31,11 +36,12 @@ let lastEdited = ""; // the day whose times are offered for all
 
 const minutesOf = (clock) => 60 * clock.slice(0, 2) + Number(clock.slice(3));
 const clockAt = (minutes) => new Date(minutes * 60_000).toISOString().slice(11, 16);
+// Returns the times from one minute of the day to another, both included, in steps of `STEP_MIN`.
 const clocks = (first, last) =>
   Array.from({ length: (last - first) / STEP_MIN + 1 }, (_, step) => clockAt(first + step * STEP_MIN));
-const datesOn = (day) => dates.filter((each) => each.day === day);
-const pickedDays = () => [...new Set(dates.map((each) => each.day))].sort();
-const isOffered = (day) => oldDates.some((each) => each.day === day);
+const datesOn = (day) => dates.filter((date) => date.day === day);
+const pickedDays = () => [...new Set(dates.map((date) => date.day))].sort();
+const isOffered = (day) => oldDates.some((date) => date.day === day);
 const isComing = (day, start) => !start || `${day} ${start}` > now;
 const startsOn = (day) => clocks(0, DAY_MIN - STEP_MIN).filter((start) => isComing(day, start));
 
@@ -51,6 +57,7 @@ function movedTo(date, start) {
 
 // The text area
 
+// Returns the date in a line, or null if the line has another form, or its day is past or does not exist.
 function parse(line) {
   const [, day, start = "", end = "", needed = ""] = LINE.exec(line.trim()) ?? [];
   return day >= today && new Date(day).toJSON()?.startsWith(day) ? { day, start, end, needed } : null;
@@ -73,7 +80,8 @@ function write() {
 
 // Changes
 
-// Takes other dates, unless they are too many. The focus goes to the day whose control was used.
+// Replaces all dates with `changed`, unless they are too many. The focus goes to `day`, whose control was
+// used.
 function change(changed, day = "") {
   const isTooMany = changed.length > dates.length && changed.length + otherLines.length > most;
   status.textContent = isTooMany ? status.dataset.full : "";
@@ -92,28 +100,28 @@ function haveSameTimes() {
   const timesOn = (day) =>
     String(
       datesOn(day)
-        .map((each) => each.start + each.end)
+        .map((date) => date.start + date.end)
         .sort(),
     );
   return new Set(pickedDays().map(timesOn)).size === 1;
 }
 
-// Returns the dates of a day that takes the times of another.
-function copied(model, day) {
-  const copies = datesOn(model).map((each) => ({ ...each, day }));
-  const coming = copies.filter((each) => isComing(day, each.start));
+// Returns the dates of `day` with the times of the day `model`, except times that have passed.
+function copiedDates(model, day) {
+  const copies = datesOn(model).map((date) => ({ ...date, day }));
+  const coming = copies.filter((date) => isComing(day, date.start));
   return coming.length > 0 ? coming : [wholeDay(day)];
 }
 
-// Returns the first dates of a day, with the times that all other days share.
+// Returns the dates for a newly picked day: with the times that all other days share, or else the whole day.
 function usualOn(day) {
-  if (dates.length > 0) return haveSameTimes() ? copied(dates[0].day, day) : [wholeDay(day)];
-  const isShared = new Set(oldDates.map((each) => each.start + each.end)).size === 1;
+  if (dates.length > 0) return haveSameTimes() ? copiedDates(dates[0].day, day) : [wholeDay(day)];
+  const isShared = new Set(oldDates.map((date) => date.start + date.end)).size === 1;
   return [isShared && !isOffered(day) && isComing(day, oldDates[0].start) ? { ...oldDates[0], day } : wholeDay(day)];
 }
 
 function toggle(day) {
-  if (datesOn(day).length > 0) change(dates.filter((each) => each.day !== day));
+  if (datesOn(day).length > 0) change(dates.filter((date) => date.day !== day));
   else change([...dates, ...usualOn(day)]);
 }
 
@@ -121,40 +129,41 @@ function toggle(day) {
 function addTime(day) {
   const last = datesOn(day).at(-1);
   const model = last.start ? last : (datesOn(lastEdited)[0] ?? last);
-  const wanted = last.start ? last.end || clockAt(minutesOf(last.start) + 60) : model.start || USUAL_START;
-  const free = startsOn(day).filter((start) => datesOn(day).every((each) => each.start !== start));
-  const start = free.find((each) => each >= wanted) ?? free[0];
+  const wantedStart = last.start ? last.end || clockAt(minutesOf(last.start) + 60) : model.start || USUAL_START;
+  const free = startsOn(day).filter((start) => datesOn(day).every((date) => date.start !== start));
+  const start = free.find((clock) => clock >= wantedStart) ?? free[0];
   if (!start) return;
-  const kept = dates.filter((each) => each.day !== day || each.start);
-  change([...kept, { ...movedTo(model, start), day, needed: last.needed }], day);
+  const remainingDates = dates.filter((date) => date.day !== day || date.start);
+  change([...remainingDates, { ...movedTo(model, start), day, needed: last.needed }], day);
 }
 
 function removeTime(date) {
-  const whole = datesOn(date.day).length === 1 ? [{ ...date, start: "", end: "" }] : [];
-  change([...dates.filter((each) => each !== date), ...whole], date.day);
+  const wholeDays = datesOn(date.day).length === 1 ? [{ ...date, start: "", end: "" }] : [];
+  change([...dates.filter((otherDate) => otherDate !== date), ...wholeDays], date.day);
 }
 
 // The list of days
 
-const part = (selector) => picker.querySelector("template").content.querySelector(selector).cloneNode(true);
+const copyPart = (selector) => picker.querySelector("template").content.querySelector(selector).cloneNode(true);
 const rowOf = (day) => list.querySelector(`[data-day="${day}"]`);
 
-function offer(select, offered, chosen) {
-  const all = !chosen || offered.includes(chosen) ? offered : [chosen, ...offered];
-  const options = all.map((clock) => new Option(shortTime(minutesOf(clock) * 60_000), clock));
+// Fills a list of times. The chosen time is listed even if it is not among `times`.
+function offerTimes(select, times, chosen) {
+  const allTimes = !chosen || times.includes(chosen) ? times : [chosen, ...times];
+  const options = allTimes.map((clock) => new Option(shortTime(minutesOf(clock) * 60_000), clock));
   select.replaceChildren(...select.querySelectorAll('[value=""]'), ...options);
   select.value = chosen;
 }
 
 // The row stays in place when a time is chosen, since a phone's list of times may still be open.
 function timeRow(date) {
-  const row = part(".picker-time");
+  const row = copyPart(".picker-time");
   const [start, end, remove] = row.children;
-  offer(start, startsOn(date.day), date.start);
-  offer(end, endsAfter(date.start), date.end);
+  offerTimes(start, startsOn(date.day), date.start);
+  offerTimes(end, endsAfter(date.start), date.end);
   row.addEventListener("change", ({ target }) => {
     Object.assign(date, target === start ? movedTo(date, start.value) : { end: end.value });
-    if (target === start) offer(end, endsAfter(date.start), date.end);
+    if (target === start) offerTimes(end, endsAfter(date.start), date.end);
     lastEdited = date.day;
     write();
     offerSameTimes();
@@ -164,27 +173,29 @@ function timeRow(date) {
 }
 
 function dayRow(day) {
-  const row = part(".picker-day");
+  const row = copyPart(".picker-day");
   row.dataset.day = day;
   row.setAttribute("aria-label", shortDate(day));
   row.querySelector("b").textContent = shortDate(day);
   row.querySelector("[data-add]").addEventListener("click", () => addTime(day));
   row.append(
     ...datesOn(day)
-      .filter((each) => each.start)
+      .filter((date) => date.start)
       .map(timeRow),
   );
   return row;
 }
 
+// If the days' times differ, adds the button that gives all days the times of one, preferably the last
+// edited.
 function offerSameTimes() {
   list.querySelector(".picker-same")?.remove();
-  const model = [...datesOn(lastEdited), ...dates].find((each) => each.start)?.day;
+  const model = [...datesOn(lastEdited), ...dates].find((date) => date.start)?.day;
   if (!model || haveSameTimes()) return;
-  const button = rowOf(model).appendChild(part(".picker-same"));
+  const button = rowOf(model).appendChild(copyPart(".picker-same"));
   button.addEventListener("click", () =>
     change(
-      pickedDays().flatMap((day) => copied(model, day)),
+      pickedDays().flatMap((day) => copiedDates(model, day)),
       model,
     ),
   );
@@ -221,7 +232,7 @@ for (const type of ["input", "restored"]) {
     area.form.querySelector("[data-zone]").textContent = target.value;
   });
 }
-people?.addEventListener("input", () => change(dates.map((each) => ({ ...each, needed: neededNow() }))));
+people?.addEventListener("input", () => change(dates.map((date) => ({ ...date, needed: neededNow() }))));
 area.closest("details")?.toggleAttribute("open", otherLines.length > 0);
 picker.hidden = false;
 draw();

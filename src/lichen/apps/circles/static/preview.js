@@ -1,5 +1,6 @@
-// Shows the peer's preview in a dialog above its form, so that every way back keeps what was
-// entered. Without this module, and for an error, the form is sent and a page answers.
+// Shows the peer's preview of a question (#preview in its response) in a dialog above the form, so that every
+// way back keeps what was entered. Without this module, and for an error, the form is sent and a page
+// answers.
 
 import { submit } from "../compat.js";
 import { ask } from "../reach.js";

@@ -1,7 +1,8 @@
 // Saves the input of a gathering's form in the browser until it is published or discarded.
 //
-// A draft holds the edited fields and the token of the form that last showed it. The page that
-// follows publishing has that token in its URL.
+// A draft holds the edited fields of form[data-gathering], and the token (the field "once") of the form that
+// last showed it. The page that follows publishing has that token in its URL as "saved", and removes the
+// draft.
 
 const PREFIX = "gathering ";
 

@@ -1,9 +1,11 @@
-// A calendar beside the start and the end of a gathering, which are typed as text.
+// Adds the browser's calendar beside the fields #start and #end of a gathering's form, which are typed as
+// text.
 // When the start is changed, the end moves along. A whole day that gets a time loses its end.
 
 const DAY_MS = 86_400_000;
 const EXACT = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d$/;
 const [start, end] = ["start", "end"].map((id) => document.getElementById(id));
+// Returns a field's value in the form of a datetime-local input, or "" if it is typed in another way.
 const exactIn = (field) => (EXACT.test(field.value) ? field.value.replace(" ", "T") : "");
 const msIn = (field) => (exactIn(field) ? Date.parse(`${exactIn(field)}Z`) : NaN);
 const startsAtMidnight = () => msIn(start) % DAY_MS === 0;
@@ -15,6 +17,7 @@ function write(field, exact) {
   field.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
+// Notes the gathering's length before an edit, for `moveEnd`.
 function measure() {
   lengthMs = msIn(end) - msIn(start);
   isWholeDay = lengthMs === DAY_MS && startsAtMidnight();

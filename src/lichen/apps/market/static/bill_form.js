@@ -1,7 +1,8 @@
 // Shows each person's share while a bill is typed. Without this module the form works all the same.
 //
-// Amounts are BigInts in coins, divided as in expenses/bills.py, so the preview is exact. There is
-// none for a number that is not plain.
+// Each row with data-person has a field (data-for) for each way to split: equally, shares and amounts.
+// Amounts are BigInts in coins, the currency's smallest unit. They are divided as in expenses/bills.py, so
+// the preview is exact. There is no preview for a number that `parse` does not accept.
 
 import { coinPlaces, form, format, parse } from "./expense_form.js";
 
@@ -13,7 +14,7 @@ const now = new Date();
 const today = new Date(Date.UTC(now.getFullYear(), now.getMonth(), now.getDate())).toISOString().slice(0, 10);
 const WEIGHT_PLACES = 2;
 
-const fieldOf = (row, way) => row.querySelector(`[data-for=${way}]`);
+const fieldOf = (row, splitMethod) => row.querySelector(`[data-for=${splitMethod}]`);
 const isRefund = () => amount.value.trim().startsWith("-");
 const unsigned = () => amount.value.trim().replace(/^-/, "");
 
@@ -22,11 +23,13 @@ function weightOf(row) {
   return parse(fieldOf(row, split.value).value, split.value === "shares" ? WEIGHT_PLACES : coinPlaces());
 }
 
+// Returns each row's share. Rounding the running sum, in the order of the tags, makes the shares add up to
+// the total, and gives the spare coins to the same people as the peer does.
 function divide(total, weights, allWeights) {
   const shares = new Map();
   let weightSoFar = 0n;
   let coinsSoFar = 0n;
-  for (const row of [...rows].sort((one, other) => (one.dataset.tag < other.dataset.tag ? -1 : 1))) {
+  for (const row of [...rows].sort((first, second) => (first.dataset.tag < second.dataset.tag ? -1 : 1))) {
     weightSoFar += weights.get(row);
     const coinsDue = (total * weightSoFar) / allWeights;
     shares.set(row, coinsDue - coinsSoFar);
@@ -35,6 +38,7 @@ function divide(total, weights, allWeights) {
   return shares;
 }
 
+// Returns the text for exact amounts that fall short of the total, or exceed it if `missing` is negative.
 function describeRest(missing) {
   if (missing === 0n) return "";
   const text = missing > 0n ? rest.dataset.missing : rest.dataset.surplus;
@@ -57,8 +61,8 @@ function showShares() {
 
 function showPayer() {
   const picture = rows.find((row) => row.dataset.person === payer.value)?.querySelector("img");
-  const shown = form.querySelector("[data-payer] > img");
-  if (picture && shown) shown.src = picture.src;
+  const payerPicture = form.querySelector("[data-payer] > img");
+  if (picture && payerPicture) payerPicture.src = picture.src;
 }
 
 // Whoever is left out under "Equally" has no shares under "By shares", and the other way round.

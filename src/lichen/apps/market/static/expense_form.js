@@ -1,6 +1,9 @@
-// What the forms for a bill and for a payment share: the large amount, and the way through the outbox.
+// What the forms for a bill and for a payment (.expense-form) share: the large amount, and the way through
+// the outbox. Once the outbox has sent the form, the page goes on to data-next, unless the user has typed
+// again.
 //
-// It reads only plain numbers, as BigInts in coins. The peer parses what is sent.
+// This module reads only plain numbers, as BigInts in coins, the currency's smallest unit. The peer parses
+// what is sent.
 
 import { watch } from "../outbox_store.js";
 
@@ -16,7 +19,8 @@ export const coinPlaces = () => Number(currency.selectedOptions[0].dataset.place
 // Both kinds of Arabic digits end in their value, in hexadecimal.
 const withLatinDigits = (text) => text.replace(/[٠-٩۰-۹]/g, (digit) => digit.charCodeAt(0) % 16).replace("٫", ".");
 
-// Returns a number in units of its last allowed place, or null if it is not plain.
+// Returns a number in units of its last allowed place: 1250n for "12.5" with two places. Returns null unless
+// the text is plain: digits with at most two decimals, and no grouping or currency.
 export function parse(text, places) {
   const [, whole, decimals = ""] = withLatinDigits(text.trim()).match(/^(\d*)(?:[.,](\d*))?$/) ?? [];
   // Three digits after a mark may be thousands.
@@ -30,6 +34,7 @@ export function format(coins) {
   return places ? `${digits.slice(0, -places)}${form.dataset.mark}${digits.slice(-places)}` : digits;
 }
 
+// Fits the amount's field to its text, and sets the label by which the outbox lists the form.
 function update() {
   amount.style.setProperty("--characters", Math.max(amount.value.length, 4));
   // A currency in the amount wins over the chosen one.
@@ -41,8 +46,9 @@ function update() {
   form.dataset.label = [subject, total].filter(Boolean).join(": ");
 }
 
-// The page may be a refusal, whose defaults are what was typed before.
-function empty() {
+// Empties the form for the next entry. A reset is not enough: the page may be a refusal, whose defaults are
+// what was typed before.
+function emptyForm() {
   const code = currency.value;
   form.reset();
   currency.value = code;
@@ -58,16 +64,16 @@ function empty() {
   update();
 }
 
-function setStage(next) {
-  stage = next;
+function setStage(newStage) {
+  stage = newStage;
   try {
-    sessionStorage.setItem(STAGE_KEY, next);
+    sessionStorage.setItem(STAGE_KEY, newStage);
   } catch {
     // The storage is full or forbidden, so a reloaded form stays open.
   }
 }
 
-// A page that the phone has kept loads again when its peer is back.
+// Returns the stored stage if this page was reloaded, as a kept page is when its peer is back.
 function stageBeforeReload() {
   try {
     return performance.getEntriesByType("navigation")[0]?.type === "reload" ? sessionStorage.getItem(STAGE_KEY) : "";
@@ -80,7 +86,7 @@ const isOfForm = (item) => item.path === form.getAttribute("action");
 
 setStage(stageBeforeReload() ?? "");
 form.addEventListener("outbox-taken", () => {
-  if (!("edits" in form.dataset)) empty();
+  if (!("edits" in form.dataset)) emptyForm();
   setStage("taken");
 });
 form.addEventListener("input", () => {

@@ -1,12 +1,14 @@
 // Reacting without leaving the page. Without this module a reaction loads the page again, and the
 // choice of emoji is a page of its own. That page is where the dialog and the new counts come from.
+//
+// A *control* is the form .reacts beneath one message.
 
 import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
 
 const dialog = document.createElement("dialog");
 dialog.setAttribute("aria-labelledby", "reactions-title");
-let chosenFor = null;
+let dialogControl = null;
 const busy = new WeakSet();
 
 // Returns the response page. On failure, returns null and shows an error after `near`.
@@ -23,22 +25,24 @@ async function load(near, ...request) {
   }
 }
 
-function choose(control, page) {
-  chosenFor = control;
+// Opens the dialog with the emoji that `page` offers for a control's message.
+function showChoices(control, page) {
+  dialogControl = control;
   dialog.replaceChildren(...page.querySelector("[data-choice]").children);
   if (!dialog.open) document.body.appendChild(dialog).showModal();
   (dialog.querySelector("[aria-invalid]") ?? dialog.querySelector(".react")).focus();
 }
 
+// Posts a reaction from a control or from the dialog, and shows the new counts or the refusal.
 async function send(form, button) {
-  const control = dialog.contains(form) ? chosenFor : form;
+  const control = dialog.contains(form) ? dialogControl : form;
   const body = new URLSearchParams(formData(form, button));
   body.set("back", control.querySelector("a").pathname + "?reactions");
   const page = await load(form, form.action, { method: "POST", body });
   if (!page || showsQuestion(page, form, button)) return;
   // The session has ended, for example: the page of the reactions says so.
   if (!page.querySelector("[data-choice]")) return location.assign(control.querySelector("a").href);
-  if (page.querySelector("[data-choice] [role=alert]")) return choose(control, page);
+  if (page.querySelector("[data-choice] [role=alert]")) return showChoices(control, page);
   dialog.close();
   const hadFocus = control.contains(document.activeElement);
   control.replaceChildren(...page.querySelector(".reacts").children);
@@ -62,7 +66,7 @@ document.addEventListener("click", async (event) => {
   if (!control || !link || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   const page = await load(control, link.href);
-  if (page?.querySelector("[data-choice]")) choose(control, page);
+  if (page?.querySelector("[data-choice]")) showChoices(control, page);
   else if (page) location.assign(link.href);
 });
 

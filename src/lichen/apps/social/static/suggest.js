@@ -19,8 +19,11 @@ let chosen = -1;
 let asking = null; // the request that is under way
 let isAwaited = false; // Enter or Tab was pressed while the list was that of an earlier word
 
-const voiceOf = (text) => text.matches?.("textarea") && text.parentElement.querySelector("[data-suggests]");
+// Returns the element that announces a text area's suggestions. Falsy for an element that gets none.
+const liveRegionOf = (textarea) =>
+  textarea.matches?.("textarea") && textarea.parentElement.querySelector("[data-suggests]");
 
+// Returns the @name, #channel or :emoji that ends at the caret. Falsy if there is none, or text is selected.
 function wordIn({ value, selectionStart, selectionEnd }) {
   return selectionStart === selectionEnd && WORD.exec(value.slice(0, selectionStart).slice(-LOOKED_BACK))?.[1];
 }
@@ -34,16 +37,16 @@ function close() {
   if (!field) return;
   list.remove();
   for (const name of ["aria-controls", "aria-activedescendant"]) field.removeAttribute(name);
-  voiceOf(field).textContent = "";
+  liveRegionOf(field).textContent = "";
   [field, offered, chosen] = [null, [], -1];
 }
 
-async function ask(text) {
-  const typed = wordIn(text);
+async function suggestFor(textarea) {
+  const typed = wordIn(textarea);
   if (!typed) return close();
   asking?.abort();
   const { signal } = (asking = new AbortController());
-  field = text;
+  field = textarea;
   isAwaited = false;
   choose(-1);
   const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(
@@ -51,45 +54,46 @@ async function ask(text) {
   );
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
   if (field.closest(".chat")) body.set("chat", location.pathname);
-  const found = await fetch("/suggest", { method: "POST", body, signal })
+  const suggestions = await fetch("/suggest", { method: "POST", body, signal })
     .then((response) => (response.ok ? response.json() : []))
     .catch(() => []);
   if (signal.aborted) return;
   asking = null;
-  if (!found.length) return close();
-  show(found);
+  if (!suggestions.length) return close();
+  show(suggestions);
   if (isAwaited) insert(Math.max(chosen, 0));
 }
 
-function show(found) {
-  const voice = voiceOf(field);
-  const before = offered[chosen]?.text;
-  offered = found;
-  list.replaceChildren(...found.map(optionOf));
-  list.setAttribute("aria-label", voice.dataset.suggests);
+function show(suggestions) {
+  const liveRegion = liveRegionOf(field);
+  const chosenText = offered[chosen]?.text;
+  offered = suggestions;
+  list.replaceChildren(...suggestions.map(optionOf));
+  list.setAttribute("aria-label", liveRegion.dataset.suggests);
   list.style.insetBlockStart = `${belowCaret()}px`;
   field.after(list);
   field.setAttribute("aria-controls", list.id);
   choose(
     Math.max(
-      found.findIndex(({ text }) => text === before),
+      suggestions.findIndex(({ text }) => text === chosenText),
       isName(wordIn(field)) ? 0 : -1,
     ),
   );
   list.firstChild.scrollIntoView({ block: "nearest" });
-  const told = voice.dataset.offers.replace("{n}", found.length);
-  if (voice.textContent !== told) voice.textContent = told;
+  const announcement = liveRegion.dataset.offers.replace("{n}", suggestions.length);
+  if (liveRegion.textContent !== announcement) liveRegion.textContent = announcement;
 }
 
-function optionOf({ label, hint, image }, number) {
-  const option = make("li", { id: `suggestion-${number}`, onclick: () => insert(number) });
+function optionOf({ label, hint, image }, position) {
+  const option = make("li", { id: `suggestion-${position}`, onclick: () => insert(position) });
   option.setAttribute("role", "option");
   if (image) option.append(make("img", { className: "ava s", src: image, alt: "" }));
   option.append(make("bdi", { textContent: label }), " ", make("bdi", { className: "hint", textContent: hint }));
   return option;
 }
 
-// A textarea does not expose its caret position; a copy of the text before it ends at that height.
+// Returns the offset in pixels of the line below the caret. A textarea does not expose its caret's position,
+// but a copy of the text before the caret ends at that height.
 function belowCaret() {
   const copy = make("div", { textContent: field.value.slice(0, field.selectionStart) });
   const { fontFamily, fontSize, lineHeight, padding } = getComputedStyle(field);
@@ -109,27 +113,34 @@ function belowCaret() {
   return field.offsetTop + Math.min(height - field.scrollTop, field.offsetHeight);
 }
 
-function choose(number) {
-  chosen = number;
-  [...list.children].forEach((option, each) => option.setAttribute("aria-selected", each === number));
-  if (number < 0) return field.removeAttribute("aria-activedescendant");
-  field.setAttribute("aria-activedescendant", list.children[number].id);
-  list.children[number].scrollIntoView({ block: "nearest" });
+// Highlights the suggestion at a position, or none for -1.
+function choose(position) {
+  chosen = position;
+  [...list.children].forEach((option, index) => option.setAttribute("aria-selected", index === position));
+  if (position < 0) return field.removeAttribute("aria-activedescendant");
+  field.setAttribute("aria-activedescendant", list.children[position].id);
+  list.children[position].scrollIntoView({ block: "nearest" });
 }
 
-function insert(number) {
-  const plain = field.closest(".chat") && offered[number].plain;
-  const [text, typed, end, words] = [field, wordIn(field), field.selectionEnd, `${plain || offered[number].text} `];
+function insert(position) {
+  const plain = field.closest(".chat") && offered[position].plain;
+  const [textarea, typed, end, insertion] = [
+    field,
+    wordIn(field),
+    field.selectionEnd,
+    `${plain || offered[position].text} `,
+  ];
   close();
   if (!typed) return;
-  text.setSelectionRange(end - typed.length, text.value[end] === " " ? end + 1 : end);
+  textarea.setSelectionRange(end - typed.length, textarea.value[end] === " " ? end + 1 : end);
   // Only this method preserves the browser's undo history.
-  if (document.execCommand("insertText", false, words)) return;
-  text.setRangeText(words, text.selectionStart, text.selectionEnd, "end");
-  text.dispatchEvent(new Event("input", { bubbles: true }));
+  if (document.execCommand("insertText", false, insertion)) return;
+  textarea.setRangeText(insertion, textarea.selectionStart, textarea.selectionEnd, "end");
+  textarea.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
-function press(event) {
+function handleKey(event) {
+  // Key code 229 is a key that an input method is handling.
   if (event.target !== field || event.isComposing || event.keyCode === 229) return;
   const { key } = event;
   const isOurs = offered.length && !(event.shiftKey || event.ctrlKey || event.altKey || event.metaKey);
@@ -147,9 +158,12 @@ function press(event) {
 list.addEventListener("mousedown", (event) => event.preventDefault()); // the text keeps the focus
 document.addEventListener(
   "focusin",
-  ({ target }) => voiceOf(target) && target.setAttribute("aria-autocomplete", "list"),
+  ({ target }) => liveRegionOf(target) && target.setAttribute("aria-autocomplete", "list"),
 );
-document.addEventListener("input", ({ target }) => voiceOf(target) && target === document.activeElement && ask(target));
-document.addEventListener("keydown", press);
+document.addEventListener(
+  "input",
+  ({ target }) => liveRegionOf(target) && target === document.activeElement && suggestFor(target),
+);
+document.addEventListener("keydown", handleKey);
 document.addEventListener("focusout", close);
 document.addEventListener("click", close);

@@ -1,4 +1,5 @@
-// Continues when the owner has decided on the computer. Without this module a link does.
+// Reloads the page on which a new device waits, once the owner has decided about it on the computer. Until
+// then the page has the status 202. Without this module a link reloads it.
 
 import { unlessLeaving } from "./navigation.js";
 

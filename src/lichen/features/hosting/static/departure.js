@@ -1,5 +1,7 @@
-// Goes on to the new address once the outbox is empty and the peer has the drafts, since each address
-// has its own storage. Without this module, a button does it.
+// For new_address.html, when a host has changed its address. Each address has its own storage in the browser.
+// So the form with data-when-sent goes on to the new one only once the outbox is empty and the peer has the
+// drafts. A form with data-outbox-of is shown if that other member has items in this browser. Without this
+// module, a button goes on.
 
 import { stopKeeping } from "./kept_store.js";
 import { owner, ownersWithItems, sentDrafts, watch } from "./outbox_store.js";
@@ -8,7 +10,8 @@ import { fetchKey } from "./sealed.js";
 
 let hasLeft = false;
 
-// This page brings no key, and none is stored just after a change of user.
+// Fetches the key until it arrives, if the owner has items. This page brings no key, and none is stored just
+// after a change of user.
 async function findKey() {
   if ((await ownersWithItems()).has(owner) && !(await fetchKey())) setTimeout(findKey, RETRY_MS);
 }
@@ -34,10 +37,10 @@ watch(async () => {
   await saving;
   document.querySelector("[data-drafts-of]").hidden = !hasDrafts();
   const owners = await ownersWithItems();
-  const others = [...document.querySelectorAll("[data-outbox-of]")];
-  for (const each of others) each.hidden = !owners.has(each.dataset.outboxOf);
+  const otherMembersForms = [...document.querySelectorAll("[data-outbox-of]")];
+  for (const form of otherMembersForms) form.hidden = !owners.has(form.dataset.outboxOf);
   document.querySelector("[data-sends-first]").hidden = !owners.has(owner);
-  if (hasLeft || hasDrafts() || owners.has(owner) || others.some((each) => !each.hidden)) return;
+  if (hasLeft || hasDrafts() || owners.has(owner) || otherMembersForms.some((form) => !form.hidden)) return;
   hasLeft = true;
   document.querySelector("form[data-when-sent]")?.submit();
 });

@@ -1,5 +1,6 @@
-// Fills in the phone's time zone, copies links and codes, and keeps a waiting page up to date.
-// Without this module, the host's zone applies, and a link does the reloading.
+// For the pages that extend a host's page.html. Fills in the phone's time zone, copies links and codes
+// (data-copy-from), and keeps a waiting page up to date (data-seen, data-progress). Without this module, the
+// host's zone applies, and a link does the reloading.
 
 import { unlessLeaving } from "./navigation.js";
 
@@ -32,14 +33,15 @@ async function copy(field) {
 
 const reload = () => location.replace(location.href.split("#")[0]);
 
-// The host holds a request to /wait/version until there is news. A path in data-ask answers at once.
-async function follow({ seen, ask }) {
+// Reloads the page once its version differs from `seen`, or the session has ended. The host holds a request
+// to /wait/version until there is news. A path in data-ask answers at once, so it is asked with pauses.
+async function reloadOnChange({ seen, ask }) {
   const url = ask ?? `/wait/version?${new URLSearchParams({ seen })}`;
   const response = await fetch(url).catch(() => null);
   const version = response?.ok ? await response.text().catch(() => seen) : seen;
   const pause = ask ? ASK_MS : 0;
   if (version !== seen || response?.status === 401) unlessLeaving(reload);
-  else setTimeout(follow, response?.ok ? pause : RETRY_MS, { seen, ask });
+  else setTimeout(reloadOnChange, response?.ok ? pause : RETRY_MS, { seen, ask });
 }
 
 async function showProgress(element) {
@@ -56,4 +58,4 @@ async function showProgress(element) {
 document.querySelectorAll("[data-progress]").forEach(showProgress);
 
 const waiting = document.querySelector("[data-seen]");
-if (waiting) follow(waiting.dataset);
+if (waiting) reloadOnChange(waiting.dataset);
