@@ -39,7 +39,8 @@ function showQuote({ answer = "", who = "", words: excerpt = "", dir = "auto" } 
   Object.assign(bar.querySelector("[data-words]"), { textContent: excerpt, dir });
 }
 
-// Makes the text a reply to `quoted`, the dataset of a message's Reply link. Without one, it ends the reply.
+// Makes the text a reply to `quoted`, the dataset of a message's Reply link. Without `quoted`, the text is no
+// reply.
 export function quote(quoted) {
   showQuote(quoted);
   fields.text.focus();
@@ -59,8 +60,9 @@ function fitHeight() {
   fields.text.style.blockSize = `${fields.text.scrollHeight + 2}px`;
 }
 
-// Takes over the list's data-since while nothing is written. An empty composer has no draft that would have
-// to be saved again for that.
+// The field "since" is the length of the owner's feed when a text was begun; the peer looks among the later
+// messages for a form that is sent twice. So the field follows the list's data-since only while nothing is
+// written. An empty composer has no draft that would have to be saved again for that.
 function renewSince() {
   if (!isEmpty()) return;
   const staysSaved = `${bodyOf()}` === savedBody;

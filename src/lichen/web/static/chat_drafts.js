@@ -34,7 +34,8 @@ export async function save(body) {
 export const marksOf = (body) =>
   [body.get("draft"), body.get("continues") && `${body.get("continues")} ${body.get("was")}`].filter(Boolean);
 
-// Deletes a form's draft and the draft that it continues, even if the page is left at once.
+// Deletes a form's draft, even if the page is left at once. The peer also deletes the draft that the form
+// continues, unless another window has changed that one.
 export function drop(body) {
   forget(body.get("draft"));
   saveOnLeaving(new URLSearchParams([...body].filter(([name]) => ["draft", "continues", "was"].includes(name))));

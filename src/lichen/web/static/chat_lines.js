@@ -44,8 +44,8 @@ const topOf = (element) => element.getBoundingClientRect().top;
 const articles = () => [...list.querySelectorAll(":scope > article")];
 const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scroller);
 
-// Fetches and shows the last `size` lines. Returns whether the peer has answered. `then` runs in the same
-// frame as the change.
+// Fetches and shows the lines of `size` messages. Returns whether the peer has sent them. `then` runs in the
+// same frame as the change.
 export async function refresh(then, size = listState.size - articles().filter(isAbove).length + Number(pageSize)) {
   await answered(); // or a message would be shown as a line and as waiting
   const sentBubbles = scroller.querySelectorAll("[data-outbox] > [data-sent]");

@@ -75,8 +75,8 @@ function remembered(form) {
 const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
 
 // Sends the drafts that earlier pages could not. Returns the form, or a newly fetched one that has replaced
-// it. That is tried if one of the drafts has the form's purpose, or with `isOld`, but not once the form is in
-// use.
+// it. The form is fetched if the peer has just taken a draft with its purpose and another text, or with
+// `isOld`, but not once it is in use.
 async function catchUp(form, isOld) {
   let isBehind = isOld;
   for (const [key, stored] of remembered(form)) {

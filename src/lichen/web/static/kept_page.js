@@ -19,7 +19,7 @@ const asOf = notice.querySelector("time");
 const { lang } = document.documentElement;
 const locale = navigator.languages.find((language) => language.startsWith(lang)) ?? lang;
 const reloadCount = history.state?.reloadCount ?? 0;
-// The peer has written the times with data-ago in the form "5 min", which is long past.
+// A time with data-ago reads like "5 min", which was true only when the page was stored.
 const times = [asOf, ...document.querySelectorAll("time[data-ago]")];
 let timer = null;
 

@@ -64,6 +64,7 @@ async function postpone(item, reason = "", epoch = item.epoch) {
 function setAside(item, changes) {
   tellProgress(item, null);
   const { draft, continues, was } = item.fields;
+  // An item that could not be stored needs its draft, which outlasts this page.
   if (draft && !item.isVolatile) {
     ask(`${item.place}/draft`, { method: "POST", body: new URLSearchParams({ draft, continues, was }) });
   }

@@ -23,6 +23,8 @@
 //   wasDoubtful     it was sent again although it may have arrived
 //   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
 //   isFinal         it was refused, and its button is disabled or its chat is closed
+//   quoted          for a chat's message: the {answer, who, words} of the message that it replies to
+//   isForm          it is a form with data-tap; see outbox_taps.js
 //   revision        grows with each write to the database; 0 until it is stored
 //   resentAt        when the user last sent it again
 
@@ -364,8 +366,7 @@ export async function change(item, changes) {
 }
 
 // Lets a stopped item be sent again. The id stays, so an item that has arrived after all is still published
-// once.
-// Whoever insists on a refused tap means it to replace their present answer.
+// once. Whoever insists on a refused tap means it to replace their present answer.
 export function resend(item, { hasConsent = false } = {}) {
   const fields = { ...item.fields };
   if (item.state === "refused") delete fields["outbox-replaces"];

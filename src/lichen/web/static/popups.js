@@ -12,6 +12,7 @@ export function closePopup() {
   const popup = opened();
   if (!popup) return;
   if (popup.contains(document.activeElement)) opener?.focus({ preventScroll: true });
+  // The fragment "#-" names no element, which ends the :target. A bare "#" would scroll to the top.
   if (popup.matches(":target")) location.replace("#-"); // it was opened before this script ran
   popup.classList.remove("open");
   opener?.setAttribute("aria-expanded", "false");

@@ -29,6 +29,7 @@ addEventListener("message", ({ data }) => {
   if (data?.retry) lastRetry = { path: data.retry, at: performance.now() };
   if (data?.isAway) awayAt = performance.now();
 });
+// `keptPages` deletes the expired pages, here even if no page is opened.
 addEventListener("push", (event) => event.waitUntil(keptPages().catch(() => null)));
 
 addEventListener("fetch", (event) => {
@@ -89,7 +90,8 @@ async function keptPages() {
   return { cacheName, pages };
 }
 
-// Returns a response with the kept page or its redirect. Falsy if the path is not kept.
+// Returns a response with the kept page or its redirect. Falsy if `path`, which includes the query, is not
+// kept.
 async function keptPage(path) {
   const { cacheName, pages } = await keptPages();
   if (pages[path]?.location) return Response.redirect(pages[path].location);

@@ -3,8 +3,9 @@
 
 import { unitsBeside, wholeText } from "./file_links.js";
 
-// A message is signed as JSON, where some characters count as several, and a channel is a line of
-// its own. The base size includes the channel that the page came with.
+// A message is signed as JSON, where some characters count as several. A channel or a warning is a line of
+// its own: 17 and 24 are its indentation, its key ("channel", "contentWarning"), and the punctuation with the
+// line break. The base size includes the channel that the page came with.
 const channelUnits = (name) => (name.trim() ? JSON.stringify(name.trim().replace(/^#/, "")).length + 17 : 0);
 const warningUnits = (warning) => (warning.trim() ? JSON.stringify(warning.trim()).length + 24 : 0);
 

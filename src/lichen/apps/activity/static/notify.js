@@ -9,7 +9,8 @@ import { owner, ownerHeaders } from "../reach.js";
 const ASK_MS = 10_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
 
-// Returns the cursor that the tabs share, or null if notifications are off.
+// Returns the record that the tabs share, or null if notifications are off. It has the cursor (`after`), and
+// the time and pause of the peer's last answer.
 function readRecord() {
   try {
     return JSON.parse(localStorage.getItem(KEY));

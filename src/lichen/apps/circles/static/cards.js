@@ -3,8 +3,8 @@
 //
 // A tap is shown at once, by data-wanted on the rows, and goes into the outbox as an item. The results of a
 // card's requests are shown one at a time. They change only texts and attributes, so the focus and the rows
-// stay. A new wording or new dates would move the rows. They change the card's data-shape, and wait behind a
-// button (.poll-changed).
+// stay. A new wording or new dates would move the rows. Such a card has another data-shape, and waits behind
+// a button (.poll-changed).
 
 import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
@@ -41,7 +41,7 @@ function showError(card, text) {
   showItems(card);
   if (!text) return;
   timers.set(card, setTimeout(showError, ERROR_MS, card, ""));
-  card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
+  card.querySelector(".poll-changed > span")?.replaceChildren(text); // that button covers the error line
 }
 
 // Returns the path that renders a card. `rows` names the options to keep; with "" the peer chooses them.
@@ -189,6 +189,7 @@ function formOf(card, { fields }) {
 
 // Shows the peer's response to a tap: the updated card, a refusal, or the page that asks for consent.
 async function showAnswer(card, { item, result, reason, page }) {
+  // A refusal that the user sees on the card need not stay in the outbox; see `LOOKING_MS`.
   const isSeen = result === "refused" && tappedCards.get(item.id) === card && !document.hidden;
   const needsConsent =
     page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;

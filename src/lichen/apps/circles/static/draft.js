@@ -1,5 +1,6 @@
-// Keeps what is typed into the form of a question (form[data-draft] in fields.html) across a reload. The copy
-// is encrypted, and ends with the tab. It is removed when the form is published or cancelled.
+// Keeps what is typed into the form of a question (form[data-draft] in ask.html and change.html) across a
+// reload. The copy is encrypted, and ends with the tab. It is removed when the form is published or
+// cancelled.
 
 import { fetchKey, seal, unseal } from "../sealed.js";
 

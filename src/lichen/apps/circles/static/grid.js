@@ -1,8 +1,8 @@
 // The owner's answer in grid.html. It shows the taps and answers that wait in the outbox, and asks
 // before the page is left with marks that are not saved.
 //
-// The row .grid-own has a radio group for each date. The value of its checked radio is the date's *mark*, and
-// its data-mark is the mark that the peer has.
+// The row .grid-own has a radio group for each date. The value of the checked radio is the date's *mark*, and
+// the group's data-mark is the mark that the peer has.
 
 import { askBeforeLeaving } from "../leaving.js";
 import { fillList, isStopped } from "../outbox_list.js";

@@ -113,7 +113,8 @@ function copiedDates(model, day) {
   return coming.length > 0 ? coming : [wholeDay(day)];
 }
 
-// Returns the dates for a newly picked day: with the times that all other days share, or else the whole day.
+// Returns the dates for a newly picked day: with the times that all other picked days share, or else the
+// whole day. The first day that is added to an existing question takes the time that its old dates share.
 function usualOn(day) {
   if (dates.length > 0) return haveSameTimes() ? copiedDates(dates[0].day, day) : [wholeDay(day)];
   const isShared = new Set(oldDates.map((date) => date.start + date.end)).size === 1;

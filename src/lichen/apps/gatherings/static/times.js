@@ -1,6 +1,5 @@
 // Adds the browser's calendar beside the fields #start and #end of a gathering's form, which are typed as
-// text.
-// When the start is changed, the end moves along. A whole day that gets a time loses its end.
+// text. When the start is changed, the end moves along. A whole day that gets a time loses its end.
 
 const DAY_MS = 86_400_000;
 const EXACT = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d$/;

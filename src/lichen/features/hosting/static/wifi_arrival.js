@@ -4,6 +4,6 @@
 const form = document.getElementById("arrival");
 form.elements.ticket.value = location.hash.slice(1);
 history.replaceState(null, "", location.pathname);
-// Only a visitor from the host's own sites is expected. A link from elsewhere may have somebody else's
-// ticket.
+// The form has data-expected if the visitor comes from one of the host's own sites. Any other must press its
+// button, since a link from elsewhere may have somebody else's ticket.
 if ("expected" in form.dataset && form.elements.ticket.value) form.submit();
