@@ -70,7 +70,7 @@ function show(suggestions) {
   offered = suggestions;
   list.replaceChildren(...suggestions.map(optionOf));
   list.setAttribute("aria-label", liveRegion.dataset.suggests);
-  list.style.insetBlockStart = `${belowCaret()}px`;
+  list.style.setProperty("--below-caret", `${belowCaret()}px`);
   field.after(list);
   field.setAttribute("aria-controls", list.id);
   choose(
