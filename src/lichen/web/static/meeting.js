@@ -7,8 +7,15 @@ import { unlessLeaving } from "./navigation.js";
 for (const button of document.querySelectorAll("[data-copy]")) {
   button.hidden = !navigator.clipboard;
   button.addEventListener("click", async () => {
-    await navigator.clipboard.writeText(document.getElementById(button.dataset.copy).value);
-    button.textContent = button.dataset.copied;
+    const field = document.getElementById(button.dataset.copy);
+    try {
+      await navigator.clipboard.writeText(field.value);
+      button.textContent = button.dataset.copied;
+    } catch {
+      // The browser refuses the clipboard, so the user has to copy the text.
+      field.focus();
+      field.select();
+    }
   });
 }
 
