@@ -1,6 +1,9 @@
 """The pages that a member's phone keeps: their use while the host is off, and their deletion."""
 
+import os
 import re
+import signal
+import threading
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -21,6 +24,8 @@ pytestmark = [pytest.mark.unix("Windows cannot host"), pytest.mark.needs("whole-
 
 SECRET = "The spare key is under the blue pot."
 DAY_MS = 86_400_000
+SILENCE_S = 7
+"""Between the worker's wait for a page that is kept (5 s) and for one that is not (14 s)."""
 KEPT_TEXT = """async () => {
   let text = "";
   for (const name of await caches.keys()) {
@@ -198,6 +203,21 @@ def expires_and_is_turned_off(lane: Lane) -> None:
     page.get_by_role("button", name="Stop and delete them").click()
     lane.sees("No pages are kept on this device.")
     assert lane.kept_text() == ""
+
+
+def test_a_page_that_is_kept_only_without_its_query_gets_the_long_wait(lane: Lane) -> None:
+    lane.keep()
+    os.kill(lane.ana.pid, signal.SIGSTOP)
+    waking = threading.Timer(SILENCE_S, os.kill, (lane.ana.pid, signal.SIGCONT))
+    waking.start()
+    try:
+        response = lane.page.goto(f"{lane.origin}/?from=bookmark")
+    finally:
+        waking.join()
+    assert response
+    assert response.from_service_worker
+    assert response.ok  # the offline page has the status 503
+    lane.sees("Gate")
 
 
 def test_kept_pages_go_with_their_reader(lane: Lane) -> None:

@@ -60,7 +60,7 @@ async function fetchPage({ request, preloadResponse }) {
 async function navigate(event) {
   const pagePromise = fetchPage(event).catch(() => null);
   const { pathname, search } = new URL(event.request.url);
-  const response = await unlessSilent(pagePromise, pathname);
+  const response = await unlessSilent(pagePromise, pathname, search);
   if (isFromPeer(response)) return response;
   const keptResponse = await keptPage(pathname + search).catch(() => null);
   if (keptResponse) return keptResponse;
@@ -102,15 +102,15 @@ async function keptPage(path) {
 // Resolves like `pagePromise` for as long as the peer answers other requests, since a backup takes its time,
 // and otherwise to null. The offline page's own attempts are never given up, so that the slowest line gets
 // through.
-async function unlessSilent(pagePromise, path) {
+async function unlessSilent(pagePromise, pathname, search) {
   const startedAt = performance.now();
   const ended = pagePromise.then(() => true);
-  const isRetry = () => lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS;
+  const isRetry = () => lastRetry?.path === pathname && lastRetry.at > startedAt - RETRY_NOTICE_MS;
   if (await Promise.race([ended, pause(AWAY_MS)])) return pagePromise;
   // A computer that is off may leave connections unanswered, and each page would wait for that anew.
   const isAway = awayAt > startedAt - RETRY_NOTICE_MS && !isRetry();
-  const isKept = (await keptPages().catch(() => null))?.pages[path];
-  if (isAway && (path === OFFLINE_PAGE || isKept)) return null;
+  const isKept = (await keptPages().catch(() => null))?.pages[pathname + search];
+  if (isAway && (pathname === OFFLINE_PAGE || isKept)) return null;
   const silence_ms = isKept ? KEPT_SILENCE_MS : SILENCE_MS;
   while (!(await Promise.race([ended, pause(LATE_MS - AWAY_MS)]))) {
     if (isRetry()) break;
