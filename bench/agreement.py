@@ -26,8 +26,10 @@ Figures = dict[str, dict[str, float]]
 
 def summarise(runs: list[tuple[list[Phase], list[Record]]]) -> Figures:
     """Return the medians of several runs."""
-    found = [{phase.name: measure(phase, records) for phase in phases} for phases, records in runs]
-    return {name: medians([run[name] for run in found]) for name in found[0]}
+    run_figures = [
+        {phase.name: measure(phase, records) for phase in phases} for phases, records in runs
+    ]
+    return {name: medians([run[name] for run in run_figures]) for name in run_figures[0]}
 
 
 def compare(real: Figures, lab: Figures) -> list[Row]:
@@ -36,10 +38,10 @@ def compare(real: Figures, lab: Figures) -> list[Row]:
     for phase, figures in real.items():
         for name, figure in figures.items():
             apart = abs(lab[phase][name] / figure - 1)
-            shown = {"real": figure, "lab": lab[phase][name], "apart_%": round(100 * apart, 1)}
+            comparison = {"real": figure, "lab": lab[phase][name], "apart_%": round(100 * apart, 1)}
             verdict = "pass" if apart <= TOLERANCE else "FAIL"
             note = f"target: apart_% <= {100 * TOLERANCE:g} {verdict}"
-            rows.append(Row("twelve processes and the lab", f"{phase}: {name}", shown, note))
+            rows.append(Row("twelve processes and the lab", f"{phase}: {name}", comparison, note))
     return rows
 
 

@@ -155,7 +155,7 @@ def _workloads(corpus: Path) -> dict[str, list[Options]]:
 
 
 def _rates(ours: Server, baseline: Server, label: str, calls: list[Options]) -> Row:
-    rounds = [[_read(each, label, calls) for each in (ours, baseline)] for _ in range(RUNS + 1)]
+    rounds = [[_read(server, label, calls) for server in (ours, baseline)] for _ in range(RUNS + 1)]
     own, other = map(medians, zip(*rounds[1:], strict=True))
     assert own["items"] == other["items"] > 0, (label, own, other)
     figures = {

@@ -44,8 +44,8 @@ class Counter:
         self.is_open = True
         self.gap_s = 0.0
         self.took_s = 0.0
-        asked = (tuple(name.split(".")), orjson.dumps([options]))
-        self._connection.perform(OpenCall(self._call, *asked, CallKind.SOURCE))
+        request = (tuple(name.split(".")), orjson.dumps([options]))
+        self._connection.perform(OpenCall(self._call, *request, CallKind.SOURCE))
         self._began = time.monotonic()
         self._send()
 

@@ -124,9 +124,9 @@ def _time_picture(writing: Page, reading: Page, photograph: bytes) -> float:
     writing.click('button[value="publish"]')
     reading.click(".fresh", timeout=SEEN_MS_MAX)
     wait_until(lambda: reading.evaluate("window.shown ?? 0"), SEEN_MS_MAX / 1000, POLL_S)
-    shown = reading.evaluate("shown")
-    pressed = writing.evaluate("sessionStorage.pressed")
-    return float(shown) - float(pressed)
+    shown_ms = reading.evaluate("shown")
+    pressed_ms = writing.evaluate("sessionStorage.pressed")
+    return float(shown_ms) - float(pressed_ms)
 
 
 def measure_files(folder: Path) -> list[figures.Row]:

@@ -25,27 +25,27 @@ REPEATS = 3
 
 
 def main() -> None:
-    asked = json.load(sys.stdin)
-    baseline, package, compute = MODELS[asked["model"]]
-    seconds, result = compute(asked)
+    request = json.load(sys.stdin)
+    baseline, package, compute = MODELS[request["model"]]
+    seconds, result = compute(request)
     answer = {"rival": f"{baseline} {version(package)}", "seconds": seconds, "result": result}
     json.dump(answer, sys.stdout)
 
 
-def cascade(asked: dict[str, Any]) -> tuple[float, float]:
+def cascade(request: dict[str, Any]) -> tuple[float, float]:
     """Spread from node 0, every link passing it on once with a probability; the widest reach.
 
     Runs that die out at the start say nothing about time and are left out.
     """
-    graph = nx.Graph(zip(asked["first"], asked["second"], strict=True))
+    graph = nx.Graph(zip(request["first"], request["second"], strict=True))
     taken = []
     reached = []
-    for seed in range(asked["runs"]):
+    for seed in range(request["runs"]):
         model = IndependentCascadesModel(graph, seed=seed)
         config = ModelConfig.Configuration()
         config.add_model_initial_configuration("Infected", [0])
         for link in graph.edges():
-            config.add_edge_configuration("threshold", link, asked["probability"])
+            config.add_edge_configuration("threshold", link, request["probability"])
         model.set_initial_status(config)
         began = time.perf_counter()
         counts = model.iteration(node_status=False)["node_count"]
@@ -57,11 +57,11 @@ def cascade(asked: dict[str, Any]) -> tuple[float, float]:
     return min(s for s, count in zip(taken, reached, strict=True) if count > widest / 2), widest
 
 
-def arrivals(asked: dict[str, Any]) -> tuple[float, list[float]]:
+def arrivals(request: dict[str, Any]) -> tuple[float, list[float]]:
     """Broadcast over links with delays; return each peer's arrival time."""
-    starts = asked["starts"]
-    ends = asked["ends"]
-    delays = asked["delays"]
+    starts = request["starts"]
+    ends = request["ends"]
+    delays = request["delays"]
 
     def once() -> dict[int, float]:
         heard: dict[int, float] = {}
@@ -85,13 +85,13 @@ def arrivals(asked: dict[str, Any]) -> tuple[float, list[float]]:
 class Crowd(mesa.Model):
     """Peers that pass on the first copy that they get."""
 
-    def __init__(self, asked: dict[str, Any]) -> None:
+    def __init__(self, request: dict[str, Any]) -> None:
         super().__init__(seed=1)
         self.simulator = DEVSimulator()
         self.simulator.setup(self)
-        starts = asked["starts"]
-        ends = asked["ends"]
-        delays = asked["delays"]
+        starts = request["starts"]
+        ends = request["ends"]
+        delays = request["delays"]
         self.listeners = [Listener(self) for _peer in range(len(starts) - 1)]
         for peer, listener in enumerate(self.listeners):
             slots = range(starts[peer], starts[peer + 1])
@@ -112,14 +112,14 @@ class Listener(mesa.Agent):
                 simulator.schedule_event_relative(other.hear, delay)
 
 
-def agents(asked: dict[str, Any]) -> tuple[float, list[float]]:
+def agents(request: dict[str, Any]) -> tuple[float, list[float]]:
     """The same as ``arrivals``, among agents."""
 
     def once() -> dict[int, float]:
-        crowd = Crowd(asked)
+        crowd = Crowd(request)
         began = time.perf_counter()
         crowd.simulator.schedule_event_now(crowd.listeners[0].hear)
-        crowd.simulator.run_until(asked["until"])
+        crowd.simulator.run_until(request["until"])
         taken.append(time.perf_counter() - began)
         return {
             peer: listener.heard
@@ -129,7 +129,7 @@ def agents(asked: dict[str, Any]) -> tuple[float, list[float]]:
 
     taken: list[float] = []
     heard = min((once() for _repeat in range(REPEATS)), key=len)
-    return min(taken), [heard[peer] for peer in range(len(asked["starts"]) - 1)]
+    return min(taken), [heard[peer] for peer in range(len(request["starts"]) - 1)]
 
 
 MODELS: dict[str, tuple[str, str, Callable[[dict[str, Any]], tuple[float, object]]]] = {

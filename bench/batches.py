@@ -31,7 +31,7 @@ def make_messages(count: int, authors: int, seed: int) -> list[RawMessage]:
     identities = [generate_identity(rng.randbytes(32)) for _ in range(authors)]
     states: list[FeedState | None] = [None] * authors
     keys: list[str] = []
-    made = []
+    messages = []
     for number in range(count):
         author = min(int(rng.expovariate(6 / authors)), authors - 1)
         content = {"type": "post", "text": TEXT * rng.randrange(1, 4)}
@@ -43,8 +43,8 @@ def make_messages(count: int, authors: int, seed: int) -> list[RawMessage]:
         )
         states[author] = FeedState(message.sequence, message.key)
         keys.append(message.key)
-        made.append(RawMessage(message.author, message.sequence, message.data))
-    return made
+        messages.append(RawMessage(message.author, message.sequence, message.data))
+    return messages
 
 
 class Line(msgspec.Struct):
@@ -55,8 +55,8 @@ def read_messages(path: Path) -> list[RawMessage]:
     form = ClassicFormat()
     decode = msgspec.json.Decoder(Line).decode
     with gzip.open(path) as file:
-        found = [form.parse(bytes(decode(line).value)) for line in file]
-    return [raw for raw in found if isinstance(raw, RawMessage)]
+        parsed = [form.parse(bytes(decode(line).value)) for line in file]
+    return [raw for raw in parsed if isinstance(raw, RawMessage)]
 
 
 def measure_audit(store: Store) -> dict[str, float]:

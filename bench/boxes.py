@@ -79,14 +79,16 @@ def main() -> None:
             texts = _write_texts(kind, count if kind is BoxKind.BOX1 else count // ENVELOPES_SHARE)
             file = Path(folder) / kind.name
             file.write_bytes(b"".join(text[1:-1] + b"\n" for text in texts))
-            ways = {
+            subjects = {
                 f"lichen, {n} {'threads' if n > 1 else 'thread'}": partial(
                     _ours, texts, open_all, n
                 )
                 for n in (1, 2)
             }
-            ways |= {name: partial(_theirs, name, file) for name in rivals}
-            print_table(_compare(f"{len(texts):,} texts{kind.value} of others", len(texts), ways))
+            subjects |= {name: partial(_theirs, name, file) for name in rivals}
+            print_table(
+                _compare(f"{len(texts):,} texts{kind.value} of others", len(texts), subjects)
+            )
 
 
 def _measure_peer(folder: Path, count: int) -> None:
@@ -98,17 +100,17 @@ def _measure_peer(folder: Path, count: int) -> None:
     logs = {"all boxed": texts, "posts as long": posts}
     for name, contents in logs.items():
         _write_log(folder / name, contents)
-    ways = {name: partial(_store, folder / name, folder) for name in logs}
-    stored = _compare(f"store {count:,} messages", count, ways)
+    subjects = {name: partial(_store, folder / name, folder) for name in logs}
+    stored = _compare(f"store {count:,} messages", count, subjects)
     ratio = stored[0].figures["seconds"] / stored[1].figures["seconds"]
     print_table([*stored, Row(stored[0].bench, "boxed to plain", {"ratio": ratio})])
     _run_node("unbox", {"path": str(folder / "db2"), "lines": str(folder / "all boxed")})
-    ways = {
+    subjects = {
         "lichen": partial(_try_all, folder / "all boxed.home", count),
         "ssb-db2": partial(_run_node, "unbox", {"path": str(folder / "db2")}),
         "ssb-box alone": partial(_theirs, "ssb-box", file),
     }
-    tried = _compare(f"try {count:,} boxes of others", count, ways)
+    tried = _compare(f"try {count:,} boxes of others", count, subjects)
     ratio = tried[0].figures["per_s"] / tried[1].figures["per_s"]
     print_table([*tried, Row(tried[0].bench, "lichen to ssb-db2", {"ratio": ratio})])
 
@@ -120,9 +122,9 @@ def _write_log(file: Path, contents: Sequence[bytes]) -> None:
     with file.open("wb") as lines:
         for number, content in enumerate(contents):
             author = number * AUTHORS // len(contents)
-            made = form.create(content, identities[author], states[author], 1.6e12 + number)
-            states[author] = FeedState(made.sequence, made.key)
-            lines.write(b'{"key":"%b","value":%b}\n' % (made.key.encode(), made.data))
+            message = form.create(content, identities[author], states[author], 1.6e12 + number)
+            states[author] = FeedState(message.sequence, message.key)
+            lines.write(b'{"key":"%b","value":%b}\n' % (message.key.encode(), message.data))
 
 
 def _store(file: Path, folder: Path) -> dict[str, float]:
@@ -163,17 +165,20 @@ def _private_views(service: Service) -> Sequence[ViewProgress]:
 
 
 def _compare(
-    bench: str, count: int, ways: Mapping[str, Callable[[], dict[str, float]]]
+    bench: str, count: int, subjects: Mapping[str, Callable[[], dict[str, float]]]
 ) -> Sequence[Row]:
-    runs: dict[str, list[dict[str, float]]] = {name: [] for name in ways}
+    runs: dict[str, list[dict[str, float]]] = {name: [] for name in subjects}
     for _ in range(RUNS):
-        for name, way in ways.items():
-            runs[name].append(way())
+        for name, measure in subjects.items():
+            runs[name].append(measure())
     rows = []
     for name, measured in runs.items():
-        found = medians(measured)
-        rates = {"per_s": count / found["seconds"], "cpu_us_each": found["cpu_s"] / count * 1e6}
-        rows.append(Row(bench, name, found | rates))
+        median_figures = medians(measured)
+        rates = {
+            "per_s": count / median_figures["seconds"],
+            "cpu_us_each": median_figures["cpu_s"] / count * 1e6,
+        }
+        rows.append(Row(bench, name, median_figures | rates))
     return rows
 
 
@@ -210,10 +215,12 @@ def _theirs(name: str, file: Path) -> dict[str, float]:
     return _run_node("boxes", name, str(file))
 
 
-def _run_node(script: str, *asked: str | dict[str, str]) -> dict[str, float]:
+def _run_node(script: str, *arguments: str | dict[str, str]) -> dict[str, float]:
     """Run a script of this folder, and return its figures."""
-    words = [each if isinstance(each, str) else json.dumps(each) for each in asked]
-    command = [str(install.NODE), str(Path(__file__).with_name(f"{script}.js")), *words]
+    argument_texts = [
+        argument if isinstance(argument, str) else json.dumps(argument) for argument in arguments
+    ]
+    command = [str(install.NODE), str(Path(__file__).with_name(f"{script}.js")), *argument_texts]
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
     figures: dict[str, float] = json.loads(done.stdout)

@@ -53,9 +53,14 @@ def measure(folder: Path) -> list[Row]:
         with Visitor(reader.open_web()) as visitor:
             rows = [_open(visitor, kind, short[kind], long[kind]) for kind in short]
         with sync_playwright() as playwright:
-            ours, theirs = (_open_browser(playwright, one, NOTE_TIMES) for one in (talker, reader))
+            talker_browser, reader_browser = (
+                _open_browser(playwright, peer, NOTE_TIMES) for peer in (talker, reader)
+            )
             paths = {"conversation": f"/private/{segment_of(reader.feed)}", "group": long["group"]}
-            return rows + [_appear(ours, theirs, kind, paths[kind], long[kind]) for kind in long]
+            return rows + [
+                _appear(talker_browser, reader_browser, kind, paths[kind], long[kind])
+                for kind in long
+            ]
 
 
 def is_missed(row: Row) -> bool:
@@ -91,9 +96,9 @@ def _talk(reader: LichenPeer, other: LichenPeer, count: int) -> dict[str, str]:
 
 def _open(visitor: Visitor, kind: str, *paths: str) -> Row:
     visits = [[visitor.get(path) for path in paths] for _ in range(WARM_UP + OPENINGS)][WARM_UP:]
-    assert all(each.body.count(b"<article") == SHORT for each in visits[0]), "both pages are full"
+    assert all(visit.body.count(b"<article") == SHORT for visit in visits[0]), "both pages are full"
     short_ms, long_ms = (
-        statistics.median(each.ms for each in side) for side in zip(*visits, strict=True)
+        statistics.median(visit.ms for visit in side) for side in zip(*visits, strict=True)
     )
     figures = {"short_ms": short_ms, "long_ms": long_ms, "ratio": long_ms / short_ms}
     bench = f"opening a chat of {SHORT} and of {LONG:,} messages"

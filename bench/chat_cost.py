@@ -89,7 +89,7 @@ def _compare(pairs: Mapping[str, Pair], kind: str) -> list[Row]:
         [pair.send(f"round {number} in a quiet moment") for pair in pairs.values()]
         for number in range(WARM_UP + ROUNDS)
     ]
-    costs = [_typical(each) for each in zip(*rounds[WARM_UP:], strict=True)]
+    costs = [_typical(pair_costs) for pair_costs in zip(*rounds[WARM_UP:], strict=True)]
     return [
         Row(f"one message in a {kind}", label, _figures(cost, costs[0]))
         for label, cost in zip(pairs, costs, strict=True)
@@ -104,8 +104,8 @@ def _typical(costs: tuple[Cost, ...]) -> Cost:
 
 def _figures(cost: Cost, baseline: Cost) -> dict[str, float]:
     figures: dict[str, float] = {}
-    for name, ours, theirs in zip(Cost._fields, cost, baseline, strict=True):
-        figures |= {f"{name}_ms": ours, f"{name}_ratio": ours / theirs}
+    for name, cost_ms, baseline_ms in zip(Cost._fields, cost, baseline, strict=True):
+        figures |= {f"{name}_ms": cost_ms, f"{name}_ratio": cost_ms / baseline_ms}
     return figures
 
 
@@ -139,8 +139,8 @@ def _talk(writer: LichenPeer, reader: LichenPeer) -> dict[str, list[str]]:
 
 def found_circle(steward: LichenPeer, member: LichenPeer) -> tuple[str, str]:
     """Make a private circle of two; return the id and the root of its group."""
-    asked = {"name": "Harbour", "private": True, "people": [member.feed]}
-    circle = {"circle": steward.call("circles.create", asked)["id"]}
+    request = {"name": "Harbour", "private": True, "people": [member.feed]}
+    circle = {"circle": steward.call("circles.create", request)["id"]}
     member.wait_for({steward.feed: steward.received(steward.feed)})
     wait_until(lambda: member.call("groups.invitations"))
     (group,) = steward.call("groups.list")

@@ -80,14 +80,14 @@ def _make_messages(corpus: Path, count: int) -> Iterator[Message]:
     values = [orjson.loads(line)["value"] for line in corpus.read_bytes().splitlines()]
     texts = [orjson.dumps(value) for value in values]
     for number in range(count):
-        place = number % len(values)
-        if place == 0:
+        index = number % len(values)
+        if index == 0:
             names: dict[str, FeedId] = {}
-        value = values[place]
+        value = values[index]
         author = value["author"]
         if author not in names:
             names[author] = generate_identity(rng.randbytes(32)).id
         yield Message(
             msg_id_from_bytes(rng.randbytes(32)), None, names[author], value["sequence"], 0.0,
-            b"{}", texts[place],
+            b"{}", texts[index],
         )  # fmt: skip

@@ -54,8 +54,10 @@ class Community(Contents):
 
     def make(self, author: Author) -> Content | str:
         """Return an author's next content."""
-        made = self._rng.pick(self._makers)(author) if self._rng.happens(APPS_SHARE) else None
-        return made or super().make(author)
+        app_content = (
+            self._rng.pick(self._makers)(author) if self._rng.happens(APPS_SHARE) else None
+        )
+        return app_content or super().make(author)
 
     def published(self, content: Content | str, key: MsgId, author: FeedId) -> None:
         """Record a message, so that others can refer to it."""
@@ -122,8 +124,8 @@ class Community(Contents):
         if (poll := self._some("poll")) is None:
             return None
         details: Content = {"type": "chooseOne", "choice": self._rng.below(2)}
-        place: Content = {"root": poll, "branch": [poll]}
-        return {"type": "position", "version": "v1", **place, "details": details}
+        thread_links: Content = {"root": poll, "branch": [poll]}
+        return {"type": "position", "version": "v1", **thread_links, "details": details}
 
     def _issue(self, _author: Author) -> Content | None:
         if (repo := self._some("git-repo")) is None:

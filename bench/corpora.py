@@ -50,11 +50,15 @@ REACTIONS = ("\U0001f44d", "\u2764\ufe0f", "\U0001f602")
 def write_ascii(messages: int, folder: Path) -> Path:
     """Return a file of messages that are all ASCII."""
     file = folder / "ascii.jsonl"
-    given = os.environ.get(GIVEN)
-    if given is None:
+    corpus_path = os.environ.get(GIVEN)
+    if corpus_path is None:
         _write(file, _make_lines(messages, {}))
     else:
-        with gzip.open(given) if given.endswith(".gz") else Path(given).open("rb") as lines:
+        with (
+            gzip.open(corpus_path)
+            if corpus_path.endswith(".gz")
+            else Path(corpus_path).open("rb") as lines
+        ):
             _write(file, (line for _, line in zip(range(messages), lines, strict=False)))
     assert file.read_bytes().isascii(), f"{GIVEN} names a file that is not all ASCII"
     return file
@@ -96,13 +100,13 @@ def _make_lines(count: int, non_ascii_shares: Mapping[str, float]) -> Iterator[b
         if non_ascii[kind] < non_ascii_shares.get(kind, 0) * number:
             non_ascii[kind] += 1
             content = _with_non_ascii(rng, content)
-        made = form.create(
+        message = form.create(
             json.dumps(content).encode(), identities[author], states[author], 1.6e12 + number
         )
-        states[author] = FeedState(made.sequence, made.key)
-        keys.append(made.key)
+        states[author] = FeedState(message.sequence, message.key)
+        keys.append(message.key)
         yield b'{"key":"%b","value":%b,"timestamp":%d}\n' % (
-            made.key.encode(), made.data, 1_600_000_000_000 + number,
+            message.key.encode(), message.data, 1_600_000_000_000 + number,
         )  # fmt: skip
 
 

@@ -109,11 +109,11 @@ def dirtied_bytes(pid: int) -> int:
 
 def _started_by(pid: int) -> list[int]:
     """Return the children of a process. psutil would scan all processes for this."""
-    found: list[int] = []
+    child_pids: list[int] = []
     for thread in Path(f"/proc/{pid}/task").glob("*/children"):
         with suppress(OSError):
-            found += map(int, thread.read_text().split())
-    return found
+            child_pids += map(int, thread.read_text().split())
+    return child_pids
 
 
 def percentile(values: Sequence[float], share: float) -> float:

@@ -63,12 +63,12 @@ def measure(folder: Path, messages: int, runs: int = RUNS) -> list[figures.Row]:
         sender.publish({"type": "contact", "contact": main_author, "following": True})
         sender.load(corpus / "corpus.jsonl.gz")
         sender.wait_until_ready(SYNC_S_MAX)
-        found = [_run(sender, main_author, folder / f"run-{turn}") for turn in range(runs)]
+        run_figures = [_run(sender, main_author, folder / f"run-{turn}") for turn in range(runs)]
     finally:
         sender.kill()
     note = "target: readable_s <= 10"
     bench = f"first sync of {messages:,} messages, as a person lives it"
-    return [figures.Row(bench, "lichen -> lichen", figures.medians(found), note)]
+    return [figures.Row(bench, "lichen -> lichen", figures.medians(run_figures), note)]
 
 
 def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
@@ -84,13 +84,13 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
             while True:
                 page = visitor.get("/")
                 looks.append(page.ms)
-                shown = page.body.count(_THREAD)
-                if shown and math.isnan(first_s):
+                thread_count = page.body.count(_THREAD)
+                if thread_count and math.isnan(first_s):
                     first_s = time.monotonic() - began
-                if shown >= THREADS:
+                if thread_count >= THREADS:
                     break
                 if time.monotonic() - began > SYNC_S_MAX:
-                    raise TimeoutError(f"{shown} threads are shown after {SYNC_S_MAX} s")
+                    raise TimeoutError(f"{thread_count} threads are shown after {SYNC_S_MAX} s")
                 time.sleep(POLL_S)
             readable_s = time.monotonic() - began
             held = receiver.held()

@@ -44,8 +44,8 @@ def measure(reader: LichenPeer, folder: Path) -> list[Row]:
         }
         counted: Times = {watch: [] for watch in roots}
         with Visitor(reader.open_web()) as visitor:
-            asked = urlencode([("watch", name) for name in (*HOME_WATCHES, *roots)])
-            line = visitor.listen(f"/live?{asked}")
+            query = urlencode([("watch", name) for name in (*HOME_WATCHES, *roots)])
+            line = visitor.listen(f"/live?{query}")
             counter = threading.Thread(target=_read_counts, args=(line, counted), daemon=True)
             counter.start()
             began = time.monotonic()
@@ -53,7 +53,7 @@ def measure(reader: LichenPeer, folder: Path) -> list[Row]:
             rate = REPLIES / (time.monotonic() - began)
             counter.join(LATE_S_MAX)
             pairs = (
-                pair for each in roots for pair in zip(sent[each], counted[each], strict=False)
+                pair for watch in roots for pair in zip(sent[watch], counted[watch], strict=False)
             )
             delays = [(end - start) * 1000 for start, end in pairs]
     finally:

@@ -42,10 +42,10 @@ def measure(file: Path, messages: int) -> Row:
             assert isinstance(message, ChainedMessage), message
             chained.append(message)
     few = chained[:: max(1, len(chained) // CHECKED_SAMPLE)]
-    texts = [msgspec.json.format(each.data, indent=2) for each in chained]
+    texts = [msgspec.json.format(message.data, indent=2) for message in chained]
     figures = {
         "hash_us": _time(len(texts), lambda: [sha256(text).digest() for text in texts]),
-        "signature_us": _time(len(few), lambda: [form.verify(each) for each in few]),
+        "signature_us": _time(len(few), lambda: [form.verify(message) for message in few]),
         "insert_us": _insert(chained),
     }
     figures["all_us"] = sum(figures.values())
@@ -62,10 +62,10 @@ def _insert(messages: list[ChainedMessage]) -> float:
     feeds: dict[str, int] = {}
     rows = [
         (
-            number, feeds.setdefault(each.author, len(feeds) + 1), each.sequence,
-            msg_key_bytes(each.key), 1.6e12 + number / 1000, each.data,
+            number, feeds.setdefault(message.author, len(feeds) + 1), message.sequence,
+            msg_key_bytes(message.key), 1.6e12 + number / 1000, message.data,
         )
-        for number, each in enumerate(messages, 1)
+        for number, message in enumerate(messages, 1)
     ]  # fmt: skip
     with tempfile.TemporaryDirectory() as folder:
         db = open_for_writing(Path(folder) / "log.db", LOG_SCHEMA)

@@ -82,21 +82,23 @@ def tables(folder: Path, log: Path, lines: Path | None, runs: int) -> Iterator[l
         queries.run_baseline("folding.js", {"path": str(baseline), "lines": str(lines)})
     total = 0
     for kind, has_search in KINDS.items():
-        mine: list[dict[str, float]] = []
-        theirs: list[dict[str, float]] = []
+        lichen_runs: list[dict[str, float]] = []
+        baseline_runs: list[dict[str, float]] = []
         for _ in range(runs):
             result = _fold_apart(log, subjects, has_search=has_search)
             total = int(result.pop("messages"))
-            mine.append(result)
+            lichen_runs.append(result)
             if lines is not None:
-                theirs.append(_fold_baseline(baseline, subjects, total, has_search=has_search))
+                baseline_runs.append(
+                    _fold_baseline(baseline, subjects, total, has_search=has_search)
+                )
         bench = f"all views of {total:,} messages from the log, {kind}"
-        found = figures.medians(mine)
-        rows = [figures.Row(bench, "lichen", found)]
-        if theirs:
-            of_baseline = figures.medians(theirs)
+        of_lichen = figures.medians(lichen_runs)
+        rows = [figures.Row(bench, "lichen", of_lichen)]
+        if baseline_runs:
+            of_baseline = figures.medians(baseline_runs)
             rows.append(figures.Row(bench, "ssb-db2", of_baseline))
-            ratios = {name: of_baseline[name] / found[name] for name in of_baseline}
+            ratios = {name: of_baseline[name] / of_lichen[name] for name in of_baseline}
             rows.append(figures.Row(bench, "ratio", ratios))
         yield rows
 
@@ -104,7 +106,7 @@ def tables(folder: Path, log: Path, lines: Path | None, runs: int) -> Iterator[l
 def table_rows(log: Path) -> list[figures.Row]:
     """Return the bytes of each table and index for each message, the greatest first."""
     with apsw.Connection(str(log / "views.db"), flags=apsw.SQLITE_OPEN_READONLY) as db:
-        found = db.execute(
+        table_sizes = db.execute(
             "SELECT name, sum(ncell), sum(pgsize), sum(unused) FROM dbstat GROUP BY name"
             " ORDER BY 3 DESC"
         ).fetchall()
@@ -112,7 +114,7 @@ def table_rows(log: Path) -> list[figures.Row]:
         total = store.log.last_no
     bench = f"bytes of the views of {total:,} messages, for each message"
     rows = []
-    for name, *numbers in found:
+    for name, *numbers in table_sizes:
         cells, taken, unused = (float(str(number)) for number in numbers)
         result = {"bytes": taken / total, "unused": unused / total, "rows": cells}
         rows.append(figures.Row(bench, str(name), result))
@@ -165,8 +167,8 @@ def _fold_apart(log: Path, subjects: queries.Subjects, *, has_search: bool) -> d
 def _fold_baseline(
     path: Path, subjects: queries.Subjects, total: int, *, has_search: bool
 ) -> dict[str, float]:
-    asked = {"path": str(path), "questions": msgspec.to_builtins(subjects)}
-    result = queries.run_baseline("folding.js", asked | ({"words": WORDS} if has_search else {}))
+    request = {"path": str(path), "questions": msgspec.to_builtins(subjects)}
+    result = queries.run_baseline("folding.js", request | ({"words": WORDS} if has_search else {}))
     assert result.pop("found") > 0, "the baseline answered nothing"
     return result | {"bytes_per_message": result.pop("bytes") / total}
 

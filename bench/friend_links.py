@@ -42,11 +42,14 @@ def measure(folder: Path, invite: str) -> list[float]:
 def main() -> None:
     with tempfile.TemporaryDirectory() as name, ExitStack() as stack:
         folder = Path(name)
-        ours = stack.enter_context(LichenRoom(folder / "ours"))
-        theirs = JsPeer("room", folder / "theirs").start()
-        stack.callback(theirs.kill)
-        os.environ.update(ours.environment, LICHEN_ALLOW_LOOPBACK="1")
-        invites = {"lichen room": ours.invite(), "ssb-room": f"{theirs.address}:{ROOM_SEED}"}
+        lichen_room = stack.enter_context(LichenRoom(folder / "ours"))
+        js_room = JsPeer("room", folder / "theirs").start()
+        stack.callback(js_room.kill)
+        os.environ.update(lichen_room.environment, LICHEN_ALLOW_LOOPBACK="1")
+        invites = {
+            "lichen room": lichen_room.invite(),
+            "ssb-room": f"{js_room.address}:{ROOM_SEED}",
+        }
         for room, invite in invites.items():
             seconds = measure(folder / room, invite)
             median = statistics.median(seconds)

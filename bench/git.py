@@ -64,9 +64,9 @@ def measure_page(folder: Path, stack: ExitStack) -> figures.Row:
     first = visitor.get(path)
     assert first.body.count(b"<bdi>file-") == FILES
     times = [visitor.get(path).ms for _ in range(VISITS)]
-    found = {f"p{share}_ms": figures.percentile(times, share / 100) for share in (50, 99)}
-    found["first_ms"] = first.ms
-    return figures.Row("git pages", "folder of 1,000 files", found, "target: p99_ms <= 100")
+    timings = {f"p{share}_ms": figures.percentile(times, share / 100) for share in (50, 99)}
+    timings["first_ms"] = first.ms
+    return figures.Row("git pages", "folder of 1,000 files", timings, "target: p99_ms <= 100")
 
 
 def start(subject: str, home: Path, stack: ExitStack) -> tuple[Peer, dict[str, str]]:
@@ -90,7 +90,7 @@ def measure(subject: str, folder: Path, stack: ExitStack) -> dict[str, float]:
         url = work.run("lichen", "git", "create").stdout.decode().strip()
     # git-ssb often exits with 1 after its work; the clone shows that the push was whole.
     run = work.run if subject == "git-ssb" else lambda _git, *arguments: work.git(*arguments)
-    found = {
+    timings = {
         "objects": float(len(work.git("rev-list", "--objects", "--all").splitlines())),
         "push_s": timed(lambda: run("git", "push", url, "master")),
         "fetch_nothing_s": timed(lambda: run("git", "fetch", url, "master")),
@@ -103,8 +103,8 @@ def measure(subject: str, folder: Path, stack: ExitStack) -> dict[str, float]:
         messages.write_text("".join(f"{text}\n" for _key, text in peer.messages(peer.feed)))
         other.load(messages)
         other.connect(peer.address)
-        found["clone_from_peer_s"] = clone(work, url, Work(folder / "there", environment))
-    return found
+        timings["clone_from_peer_s"] = clone(work, url, Work(folder / "there", environment))
+    return timings
 
 
 def clone(work: Work, url: str, copy: Work) -> float:

@@ -97,11 +97,13 @@ class Comparison:
             "admission": ("one admission", sizes.admission, admit),
         }
         title, size, measure = parts[part]
-        found = {name: measure(self._street(size, each)) for name, each in self._programs.items()}
-        before, now = found.values()
+        by_program = {
+            name: measure(self._street(size, python)) for name, python in self._programs.items()
+        }
+        before, now = by_program.values()
         ratios = {name: now[name] / before[name] for name in before if before[name] > 0}
         targets = RATIOS_MAX.get(part, {})
-        rows = {**found, "ratio": ratios, "target": targets}
+        rows = {**by_program, "ratio": ratios, "target": targets}
         figures.print_table(Row(f"{title} ({size})", *row) for row in rows.items() if row[1])
         return [
             f"{part}: {name} <= {most} of release 0.3.0"
@@ -146,7 +148,7 @@ def chat(street: ProbedStreet) -> Figures:
         with street.cost() as used:
             texts = [street.say(writer) for _ in range(CHAT_ROUNDS)]
         idle_percent = 100 * street.load(IDLE_S)
-        assert all(street.shows(each, *texts) for each in _phones(street)), "all can read them"
+        assert all(street.shows(phone, *texts) for phone in _phones(street)), "all can read them"
         street.finish()
         return _divided(used, CHAT_ROUNDS) | {
             "idle_percent": idle_percent,
@@ -176,7 +178,7 @@ def change_key(street: ProbedStreet) -> Figures:
         assert peer.probe("circle_sizes") == [len(staying)] * street.peers, "all know of it"
         text = street.say(phones[0])
         assert peer.probe("last_keys").isdisjoint({None, *old_keys}), "all have a new key"
-        assert all(street.shows(each, text) for each in phones), "all can read on"
+        assert all(street.shows(phone, text) for phone in phones), "all can read on"
         return _divided(used, street.peers)
 
 
@@ -185,7 +187,7 @@ def rebuild(street: ProbedStreet) -> Figures:
 
     def polls() -> list[tuple[str, str, int]]:
         listed = map(json.loads, street.peer.source("polls.list", {}))
-        return [(each["id"], each["state"], each["answerCount"]) for each in listed]
+        return [(poll["id"], poll["state"], poll["answerCount"]) for poll in listed]
 
     with street.running():
         phones = _phones(street)
@@ -265,4 +267,4 @@ def _divided(used: Mapping[str, float], count: int) -> Figures:
 
 
 def _size_mb(folder: Path) -> float:
-    return sum(each.stat().st_size for each in files_in(folder)) / 1e6
+    return sum(file.stat().st_size for file in files_in(folder)) / 1e6

@@ -69,7 +69,7 @@ async def share(host: Service, members: list[Path], photos: int, messages: int) 
 
 def files_in(folder: Path) -> set[Path]:
     """Return all files below a folder."""
-    return {each for each in folder.rglob("*") if each.is_file()}
+    return {path for path in folder.rglob("*") if path.is_file()}
 
 
 async def back_up(host: Service, stick: Path, title: str) -> None:
@@ -79,7 +79,7 @@ async def back_up(host: Service, stick: Path, title: str) -> None:
     if error := await Backups.of(host).begin():
         raise error
     cpu_s = time.process_time() - began_s
-    written = sum(each.stat().st_size for each in files_in(stick) - before)
+    written = sum(file.stat().st_size for file in files_in(stick) - before)
     print(f"{title}: {written / 1e6:.1f} MB, {cpu_s:.1f} CPU seconds")
 
 

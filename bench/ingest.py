@@ -52,9 +52,12 @@ def _rows(bench: str, measured: dict[str, list[dict[str, float]]]) -> Iterator[R
     figures = {program: medians(runs) for program, runs in measured.items()}
     best = max(figures[baseline]["messages_per_s"] for baseline in BASELINES)
     least = min(figures[baseline]["cpu_s"] for baseline in BASELINES)
-    for program, found in figures.items():
-        ratios = {"ratio": found["messages_per_s"] / best, "cpu_ratio": least / found["cpu_s"]}
-        yield Row(bench, program, found | ratios)
+    for program, program_figures in figures.items():
+        ratios = {
+            "ratio": program_figures["messages_per_s"] / best,
+            "cpu_ratio": least / program_figures["cpu_s"],
+        }
+        yield Row(bench, program, program_figures | ratios)
 
 
 def _run(how: str | Sequence[str], file: Path, home: Path, count: int) -> dict[str, float]:

@@ -138,8 +138,8 @@ def rivals() -> list[figures.Row]:
 def cascade() -> list[figures.Row]:
     """Spread something that each link passes on with probability 0.3, beside NDlib."""
     graph = random_regular(EVENTS_PEERS, 8, ArrayRng(1, "cascade"))
-    asked = {"first": graph.first.tolist(), "second": graph.second.tolist(), "probability": 0.3}
-    result = ask_baseline({"model": "cascade", "runs": REPEATS, **asked})
+    request = {"first": graph.first.tolist(), "second": graph.second.tolist(), "probability": 0.3}
+    result = ask_baseline({"model": "cascade", "runs": REPEATS, **request})
 
     def ours() -> int:
         return flood(graph, 0, loss=0.7, rng=ArrayRng(1, "caught")).reached
@@ -178,12 +178,15 @@ def arrivals() -> list[figures.Row]:
     assert np.allclose(heard[0], heard_as_events)
     # Everybody passes a copy on to all neighbours, Mesa's and SimPy's peers back to its giver too.
     copies = len(graph.ends)
-    ours = {"lichen, arrays": array_s, "lichen, events of a world": event_s}
-    theirs = {each["rival"]: each["seconds"] for each in result}
+    lichen_seconds = {"lichen, arrays": array_s, "lichen, events of a world": event_s}
+    baseline_seconds = {timing["rival"]: timing["seconds"] for timing in result}
     few = random_regular(WHOLE_PEERS, 8, ArrayRng(1, "arrivals"))
     few_s = flood_among_peers(few)
     measured = {
-        **{way: (seconds, copies / seconds) for way, seconds in (ours | theirs).items()},
+        **{
+            subject: (seconds, copies / seconds)
+            for subject, seconds in (lichen_seconds | baseline_seconds).items()
+        },
         f"lichen, {WHOLE_PEERS:,} whole peers": (few_s, (len(few.ends) - WHOLE_PEERS) / few_s),
     }
     return [
@@ -193,7 +196,10 @@ def arrivals() -> list[figures.Row]:
             {
                 "seconds": seconds,
                 "copies_per_s": rate,
-                **{f"times_{baseline}": rate * s / copies for baseline, s in theirs.items()},
+                **{
+                    f"times_{baseline}": rate * s / copies
+                    for baseline, s in baseline_seconds.items()
+                },
             },
         )
         for subject, (seconds, rate) in measured.items()
@@ -243,13 +249,13 @@ def flood_among_peers(graph: Graph) -> float:
     return seconds
 
 
-def ask_baseline(asked: dict[str, Any]) -> dict[str, Any]:
+def ask_baseline(request: dict[str, Any]) -> dict[str, Any]:
     """Compute a model in the environment of the baselines."""
     if not BASELINES.exists():
         sys.exit(f"{BASELINES} is not there: make bench-lab installs the baselines.")
     script = Path(__file__).with_name("baselines.py")
     done = subprocess.run(
-        [BASELINES, script], input=json.dumps(asked), capture_output=True, check=True, text=True
+        [BASELINES, script], input=json.dumps(request), capture_output=True, check=True, text=True
     )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
@@ -300,15 +306,15 @@ def tables() -> list[figures.Row]:
 
 
 def compare(
-    name: str, ours: Callable[[], object], theirs: Callable[[], object]
+    name: str, run_ours: Callable[[], object], run_theirs: Callable[[], object]
 ) -> list[figures.Row]:
     """Return the rows of one comparison. Both sides must give the same result.
 
     Ours is the first row, and has the ratio.
     """
-    ours()
-    our_s, our_result = best(ours)
-    their_s, their_result = best(theirs)
+    run_ours()
+    our_s, our_result = best(run_ours)
+    their_s, their_result = best(run_theirs)
     assert our_result == their_result, name
     baseline = "plain Python" if "plain Python" in name else f"networkx {nx.__version__}"
     return [
@@ -319,10 +325,10 @@ def compare(
 
 def networkx_of(graph: Graph) -> nx.Graph:
     """Return the same graph as networkx holds it."""
-    made = nx.Graph()
-    made.add_nodes_from(range(graph.peers))
-    made.add_edges_from(zip(graph.first.tolist(), graph.second.tolist(), strict=True))
-    return made
+    nx_graph = nx.Graph()
+    nx_graph.add_nodes_from(range(graph.peers))
+    nx_graph.add_edges_from(zip(graph.first.tolist(), graph.second.tolist(), strict=True))
+    return nx_graph
 
 
 def levels(graph: nx.Graph) -> list[int]:

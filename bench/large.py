@@ -144,9 +144,9 @@ def synced(
         )
         with Visitor(newcomer.open_web()) as visitor:
             total = newcomer.held() + sum(clock.values()) + len(clock)
-            found = _sync(newcomer, sender.address, visitor, total)
+            sync_figures = _sync(newcomer, sender.address, visitor, total)
         sender.kill()
-        yield newcomer, found
+        yield newcomer, sync_figures
     finally:
         sender.kill()
         newcomer.kill()
@@ -182,33 +182,33 @@ def prepare_sender(kind: str, folder: Path, size: int) -> tuple[Path, dict[FeedI
 
 
 def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[str, float]:
-    found: dict[str, float] = {}
+    timings: dict[str, float] = {}
     home_ms: list[float] = []
     wal_bytes = 0
     cpu_before_s = figures.cpu_s(peer.pid)
     with figures.Usage(peer.pid) as usage:
         began = home_at = time.monotonic()
         peer.connect(address)
-        while "ready_s" not in found:
+        while "ready_s" not in timings:
             assert time.monotonic() - began < WAIT_S_MAX, f"{peer.held()} of {total} have arrived"
             time.sleep(POLL_S)
-            wal_bytes = max(wal_bytes, sum(each.stat().st_size for each in peer.home.glob("*-wal")))
+            wal_bytes = max(wal_bytes, sum(file.stat().st_size for file in peer.home.glob("*-wal")))
             if time.monotonic() >= home_at:
                 page = visitor.get("/")
                 home_at = time.monotonic() + HOME_EVERY_S
                 home_ms.append(page.ms)
                 if page.body.count(b'<section class="thread">') >= THREADS:
-                    found.setdefault("readable_s", time.monotonic() - began)
+                    timings.setdefault("readable_s", time.monotonic() - began)
             status = peer.call("status")
             if status["messages"] >= total:
-                found.setdefault("stored_s", time.monotonic() - began)
+                timings.setdefault("stored_s", time.monotonic() - began)
                 behind = {view["name"] for view in status["views"] if _is_behind(view)}
                 if not status["unaudited"] and behind <= {SearchView.name}:
-                    found.setdefault("but_search_s", time.monotonic() - began)
-                    found.setdefault("but_search_cpu_s", figures.cpu_s(peer.pid) - cpu_before_s)
+                    timings.setdefault("but_search_s", time.monotonic() - began)
+                    timings.setdefault("but_search_cpu_s", figures.cpu_s(peer.pid) - cpu_before_s)
                 if not status["unaudited"] and not behind:
-                    found["ready_s"] = time.monotonic() - began
-    return {"messages": total, "readable_s": found["ready_s"], **found} | {
+                    timings["ready_s"] = time.monotonic() - began
+    return {"messages": total, "readable_s": timings["ready_s"], **timings} | {
         "cpu_s": usage.cpu_s,
         "memory_mib": usage.memory_mib,
         "wal_mib": wal_bytes / 2**20,
@@ -253,9 +253,9 @@ def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> l
 def _page_row(name: str, page: str, few: list[float], many: list[float]) -> Row:
     before = percentile(few, 0.99)
     after = percentile(many, 0.99)
-    found = {"small_p50_ms": statistics.median(few), "small_p99_ms": before}
-    found |= {"p50_ms": statistics.median(many), "p99_ms": after, "growth": after / before}
-    return Row(f"pages: {name}", page, found, _judge("p99_ms", found["growth"]))
+    timings = {"small_p50_ms": statistics.median(few), "small_p99_ms": before}
+    timings |= {"p50_ms": statistics.median(many), "p99_ms": after, "growth": after / before}
+    return Row(f"pages: {name}", page, timings, _judge("p99_ms", timings["growth"]))
 
 
 def _judge(figure: str, growth: float) -> str:

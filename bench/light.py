@@ -64,8 +64,8 @@ def main() -> int:
 
 def measure_wear(folder: Path) -> list[Row]:
     """Return the bytes written for single messages."""
-    found = {name: wear.measure(folder / name, python) for name, python in PROGRAMS.items()}
-    return _compared("written for one received message", found)
+    by_program = {name: wear.measure(folder / name, python) for name, python in PROGRAMS.items()}
+    return _compared("written for one received message", by_program)
 
 
 def measure_commands(folder: Path) -> list[Row]:
@@ -76,8 +76,8 @@ def measure_commands(folder: Path) -> list[Row]:
             peer.python = PROGRAMS[name]
             stack.callback(peer.start().kill)
         runs = [{name: _time_commands(peers[name]) for name in peers} for _ in range(COMMAND_RUNS)]
-    found = {name: medians([run[name] for run in runs]) for name in peers}
-    return _compared("a command beside a running peer", found)
+    by_program = {name: medians([run[name] for run in runs]) for name in peers}
+    return _compared("a command beside a running peer", by_program)
 
 
 def measure_sync(folder: Path, messages: int) -> list[Row]:
@@ -91,14 +91,14 @@ def measure_sync(folder: Path, messages: int) -> list[Row]:
 
 
 def _time_commands(peer: LichenPeer) -> dict[str, float]:
-    found = {}
-    for words in COMMANDS:
+    timings = {}
+    for arguments in COMMANDS:
         before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-        command = [peer.python, "-m", "lichen", *words, "--home", str(peer.home)]
+        command = [peer.python, "-m", "lichen", *arguments, "--home", str(peer.home)]
         subprocess.run(command, check=True, capture_output=True, stdin=subprocess.DEVNULL)
         used_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s
-        found[f"{words[0]}_cpu_ms"] = used_s * 1000
-    return found
+        timings[f"{arguments[0]}_cpu_ms"] = used_s * 1000
+    return timings
 
 
 def _time_starts(peer: LichenPeer, own_messages: int) -> dict[str, float]:
@@ -127,10 +127,13 @@ def _time_start(peer: LichenPeer) -> float:
     return took_s
 
 
-def _compared(bench: str, found: Mapping[str, dict[str, float]]) -> list[Row]:
-    before, now = found.values()
+def _compared(bench: str, by_program: Mapping[str, dict[str, float]]) -> list[Row]:
+    before, now = by_program.values()
     ratios = {figure: now[figure] / before[figure] for figure in before if before[figure]}
-    return [Row(bench, name, each) for name, each in {**found, "ratio": ratios}.items()]
+    return [
+        Row(bench, name, row_figures)
+        for name, row_figures in {**by_program, "ratio": ratios}.items()
+    ]
 
 
 if __name__ == "__main__":

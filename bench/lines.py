@@ -100,7 +100,9 @@ class Run:
         with _posting(author) as posts:
             yield
             seconds = time.monotonic() - began
-        delays = [delay for each in self.receivers for delay in _delays(each, author, posts)]
+        delays = [
+            delay for receiver in self.receivers for delay in _delays(receiver, author, posts)
+        ]
         self.figures = {
             "seconds": seconds,
             "line_share": content_bytes / self._payload_per_s / seconds,
@@ -232,8 +234,8 @@ def measure(case: Case, subjects: list[str], runs: int) -> Iterator[figures.Row]
         results = list(pool.map(partial(_run_once, case), subjects * runs))
     title = f"{case.title}, {' and '.join(shape.name for shape in case.shapes)}"
     first_s = 0.0
-    for place, subject in enumerate(subjects):
-        done = [each for each in results[place :: len(subjects)] if each]
+    for index, subject in enumerate(subjects):
+        done = [run for run in results[index :: len(subjects)] if run]
         medians = figures.medians(done) if done else {}
         if done:
             first_s = first_s or medians["seconds"]

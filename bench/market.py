@@ -65,16 +65,16 @@ def fold_alone(file: Path, events: int) -> Row:
     people = [feed_id_from_bytes(rng.randbytes(32)) for _ in range(2)]
     account, *keys = (msg_id_from_bytes(rng.randbytes(32)) for _ in range(2 * events + 1))
     rows = []
-    for place, key in enumerate(keys):
-        number, side = divmod(place, 2)
+    for index, key in enumerate(keys):
+        number, side = divmod(index, 2)
         payload = (
-            confirmation(account, people, keys[place - 1])
+            confirmation(account, people, keys[index - 1])
             if side
             else entry(account, people, number)
         )
         at_ms = BEGAN_MS + number * APART_MS
         rows.append(
-            FoldRow(place, key, people[side], number, at_ms, 0, payload, str(payload["type"]))
+            FoldRow(index, key, people[side], number, at_ms, 0, payload, str(payload["type"]))
         )
     with closing(apsw.Connection(str(file))) as db:
         db.pragma("journal_mode", "wal")
@@ -108,7 +108,7 @@ def fill(peer: LichenPeer, file: Path, events: int) -> tuple[MsgId, list[MsgId]]
 
     account = write({**content.encode_account("h", Decimal(10)), "recps": [*people]})
     entries = [write(entry(account, people, number)) for number in range(events)]
-    file.write_bytes(b"".join(each.data + b"\n" for each in neighbour.messages))
+    file.write_bytes(b"".join(message.data + b"\n" for message in neighbour.messages))
     peer.load(file)
     peer.publish({**content.encode_limit(account, "h", Decimal(10)), "recps": people})
     peer.publish_many([confirmation(account, people, key) for key in entries])
@@ -147,7 +147,7 @@ def statement(peer: LichenPeer, account: MsgId, entries: list[MsgId]) -> Row:
     path = f"/market/accounts/{segment_of(account)}/statement"
     older = [f"{path}?after={segment_of(key)}" for key in Random(1).choices(entries[30:], k=PAGES)]
     with Visitor(peer.open_web()) as visitor:
-        pages = [visitor.get(each) for each in [path] * 20 + older]
+        pages = [visitor.get(page_path) for page_path in [path] * 20 + older]
     assert all(page.body.count(b">confirmed<") == 30 for page in pages)
     return _times("a statement page", [page.ms for page in pages], "goal: p99 50")
 
@@ -183,7 +183,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, ExitStack() as stack:
         folder = Path(name)
         giver, taker, holder = peers = [
-            LichenPeer(folder / each, serving=SERVING) for each in "abc"
+            LichenPeer(folder / name, serving=SERVING) for name in "abc"
         ]
         for peer in peers:
             stack.callback(peer.start().kill)

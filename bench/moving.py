@@ -40,11 +40,14 @@ def measure(corpus: Path, folder: Path, runs: int = RUNS) -> list[Row]:
         for name, source in sources.items():
             with tempfile.TemporaryDirectory(dir=folder) as home:
                 measured[name].append(_import(source, home, count))
-    figures = {name: medians(each) for name, each in measured.items()}
-    for found in figures.values():
-        found["time_ratio"] = found["seconds"] / figures[LINES]["seconds"]
-        found["cpu_ratio"] = found["cpu_s"] / figures[LINES]["cpu_s"]
-    return [Row(f"import of {count:,} messages", name, found) for name, found in figures.items()]
+    figures = {name: medians(samples) for name, samples in measured.items()}
+    for subject_figures in figures.values():
+        subject_figures["time_ratio"] = subject_figures["seconds"] / figures[LINES]["seconds"]
+        subject_figures["cpu_ratio"] = subject_figures["cpu_s"] / figures[LINES]["cpu_s"]
+    return [
+        Row(f"import of {count:,} messages", name, subject_figures)
+        for name, subject_figures in figures.items()
+    ]
 
 
 def _write(lines: Path, name: str) -> Path:

@@ -50,9 +50,9 @@ def run(name: str, seed: int, scale: float) -> Run:
 
 def print_test(runs: Sequence[Run]) -> None:
     """Print the figures of one test over all seeds."""
-    cpu_s = sum(each.cpu_s for each in runs)
+    cpu_s = sum(run.cpu_s for run in runs)
     print(f"\n{runs[0].gate} (size {runs[0].size:,}; {cpu_s:.0f} s of CPU)")
-    for figure in summarise([each.figures for each in runs]):
+    for figure in summarise([run.figures for run in runs]):
         _print_row({True: "pass", False: "MISS", None: ""}[figure.passes], *figure.cells())
 
 
@@ -88,7 +88,7 @@ def main() -> int:
         ]
         for futures in started:
             runs = [future.result() for future in futures]
-            missed += [f"{each.gate} (seed {each.seed})" for each in runs if not each.passes]
+            missed += [f"{run.gate} (seed {run.seed})" for run in runs if not run.passes]
             if chosen.json:
                 print(msgspec.json.Encoder().encode_lines(runs).decode(), end="", flush=True)
             else:

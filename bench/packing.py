@@ -75,26 +75,31 @@ class Sizes(msgspec.Struct):
 def main() -> int:
     parser = argparse.ArgumentParser(description="Measure the size of packed messages.")
     parser.add_argument("log", nargs="?", type=Path)
-    given = parser.parse_args().log
+    log_path = parser.parse_args().log
     print_table([machine()])
     posts = list(measure(make_posts()))[1:]
     report("English posts of 140 characters", posts)
     with tempfile.TemporaryDirectory() as folder:
-        log = list(measure(read(given or write_ascii(MESSAGES, Path(folder)))))
-        report(given.name if given else "generated log", log)
-        mixed = [] if given else list(measure(read(write_mixed(MESSAGES, Path(folder)))))
+        log = list(measure(read(log_path or write_ascii(MESSAGES, Path(folder)))))
+        report(log_path.name if log_path else "generated log", log)
+        mixed = [] if log_path else list(measure(read(write_mixed(MESSAGES, Path(folder)))))
     if mixed:
         report("generated log in many scripts", mixed)
     gates = (
-        ("largest post, bytes", max(each.packed for each in posts), POST_BYTES_MAX),
-        ("median, bytes", statistics.median(each.packed for each in log), MEDIAN_BYTES_MAX),
-        ("not restored", sum(not each.is_restored for each in (*posts, *log, *mixed)), 0),
+        ("largest post, bytes", max(sizes.packed for sizes in posts), POST_BYTES_MAX),
+        ("median, bytes", statistics.median(sizes.packed for sizes in log), MEDIAN_BYTES_MAX),
+        ("not restored", sum(not sizes.is_restored for sizes in (*posts, *log, *mixed)), 0),
     )
     print_table(
-        Row("bounds", name, {"found": found, "bound": bound}, "MISSED" if found > bound else "")
-        for name, found, bound in gates
+        Row(
+            "bounds",
+            name,
+            {"found": measured, "bound": bound},
+            "MISSED" if measured > bound else "",
+        )
+        for name, measured, bound in gates
     )
-    return int(any(found > bound for _, found, bound in gates))
+    return int(any(measured > bound for _, measured, bound in gates))
 
 
 def make_posts() -> Iterator[bytes]:
@@ -104,9 +109,9 @@ def make_posts() -> Iterator[bytes]:
     state = None
     for number, text in enumerate(("Hello", *POSTS)):
         content = encode_compact(encode_post(Post(text))).encode()
-        made = ClassicFormat().create(content, identity, state, 1.8e12 + number * PAUSE_MS)
-        state = FeedState(made.sequence, made.key)
-        yield made.data
+        message = ClassicFormat().create(content, identity, state, 1.8e12 + number * PAUSE_MS)
+        state = FeedState(message.sequence, message.key)
+        yield message.data
 
 
 def read(log: Path) -> Iterator[bytes]:
@@ -139,16 +144,16 @@ def measure(texts: Iterable[bytes]) -> Iterator[Sizes]:
 def report(title: str, sizes: list[Sizes]) -> None:
     """Print the median and mean bytes of all messages, and of each kind if there are both."""
     kinds: dict[str, list[Sizes]] = defaultdict(list)
-    for each in sizes:
-        kinds[each.kind].append(each)
+    for message_sizes in sizes:
+        kinds[message_sizes.kind].append(message_sizes)
     rows = []
     for kind, group in {"all": sizes, **(kinds if len(kinds) > 1 else {})}.items():
         figures: dict[str, float] = {"messages": len(group)}
         for form in ("json", "deflate", "packed"):
-            lengths = [getattr(each, form) for each in group]
+            lengths = [getattr(message_sizes, form) for message_sizes in group]
             figures[f"{form}_median"] = statistics.median(lengths)
             figures[f"{form}_mean"] = statistics.mean(lengths)
-        figures["pack_us"] = 1e6 * statistics.mean(each.seconds for each in group)
+        figures["pack_us"] = 1e6 * statistics.mean(message_sizes.seconds for message_sizes in group)
         rows.append(Row(f"{title}, bytes", kind, figures))
     print_table(rows)
 

@@ -120,8 +120,8 @@ def _plans(fixture: Fixture, visitor: Visitor) -> Iterator[tuple[str, Iterable[V
     yield "activity, newest page", _again(visitor, ["/activity"]), TARGET
     yield "profiles, for the first time", map(visitor.get, profiles), TARGET
     yield "profiles", _again(visitor, profiles), TARGET
-    found = (path.decode() for page in home.values() for path in _THREAD.findall(page.body))
-    yield "threads, for the first time", map(visitor.get, dict.fromkeys(found)), ""
+    thread_paths = (path.decode() for page in home.values() for path in _THREAD.findall(page.body))
+    yield "threads, for the first time", map(visitor.get, dict.fromkeys(thread_paths)), ""
     for path in OTHERS:
         visitor.get(path)
         yield path, map(visitor.get, [path] * OTHERS_TIMES), ""
@@ -147,16 +147,20 @@ def measure_typing(fixture: Fixture, _folder: Path) -> list[Row]:
     words = [*ENGLISH[::3], *(script[0] for script in SCRIPTS)]
     questions = [" ".join(pair) for pair in zip(words, reversed(words), strict=True)]
     names = fixture.peer.call("social.names", {"ids": fixture.followed}).values()
-    marked = [*(f"#{each}" for each in CHANNELS), ":leaf", *(f"@{name[:4]}" for name in names)]
+    marked = [
+        *(f"#{channel}" for channel in CHANNELS),
+        ":leaf",
+        *(f"@{name[:4]}" for name in names),
+    ]
     plans = (("search", "/search", "q", questions), ("@ # :", "/suggest", "typed", marked))
     rows = []
     with Visitor(fixture.peer.open_web()) as visitor:
         visitor.get("/search")
         for name, path, field, texts in plans:
             typed = (beginning for text in texts for beginning in accumulate(text))
-            visits = (visitor.post(path, **{field: each}) for each in typed)
-            found = _figures(fixture.peer.pid, visits)
-            rows.append(Row("as you type", name, found, "target: p99_ms <= 50"))
+            visits = (visitor.post(path, **{field: text}) for text in typed)
+            timings = _figures(fixture.peer.pid, visits)
+            rows.append(Row("as you type", name, timings, "target: p99_ms <= 50"))
     return rows
 
 
@@ -164,7 +168,7 @@ def measure_baseline(fixture: Fixture, folder: Path) -> list[Row]:
     """Return home beside ssb-viewer's page for somebody who follows the same people."""
     with Visitor(fixture.peer.open_web()) as visitor:
         visitor.get("/")
-        ours = _figures(fixture.peer.pid, _again(visitor, ["/"]))
+        lichen_figures = _figures(fixture.peer.pid, _again(visitor, ["/"]))
     peer = JsPeer("viewer", folder).start()
     try:
         for author in fixture.followed:
@@ -173,14 +177,14 @@ def measure_baseline(fixture: Fixture, folder: Path) -> list[Row]:
         with Visitor(peer.web) as visitor:
             path = f"/user-feed/{peer.feed}"
             visitor.get(path)  # waits for its indexes
-            theirs = _figures(peer.pid, _again(visitor, [path]))
+            viewer_figures = _figures(peer.pid, _again(visitor, [path]))
     finally:
         peer.kill()
-    ours["ratio"] = theirs["p50_ms"] / ours["p50_ms"]
+    lichen_figures["ratio"] = viewer_figures["p50_ms"] / lichen_figures["p50_ms"]
     bench = f"newest page of home with {fixture.messages:,} messages"
     return [
-        Row(bench, "lichen", ours, "target: ratio >= 5"),
-        Row(bench, "ssb-viewer", theirs, BASELINE_NOTE),
+        Row(bench, "lichen", lichen_figures, "target: ratio >= 5"),
+        Row(bench, "ssb-viewer", viewer_figures, BASELINE_NOTE),
     ]
 
 

@@ -70,15 +70,15 @@ def main() -> int:
         photo_kb = _post_photos(street)
         chat = urljoin(street.link, street.chat)
         camera = camera_photo()
-        found = {
+        measured = {
             "photo_kb": photo_kb,
             "scrolled_kb": _count(page, relay, lambda: _scroll_through(page, chat)),
             "again_kb": _count(page, relay, lambda: _scroll_through(page, chat)),
             "camera_kb": len(camera) / 1000,
             "sending_kb": _count(page, relay, lambda: _send(page, camera)),
         }
-    figures.print_table([Row(f"a chat with {PHOTOS} photos", "Chromium", found)])
-    missed = [name for name, most in TARGETS.items() if found[name] > most]
+    figures.print_table([Row(f"a chat with {PHOTOS} photos", "Chromium", measured)])
+    missed = [name for name, most in TARGETS.items() if measured[name] > most]
     for name in missed:
         print(f"missed: {name} <= {TARGETS[name]}")
     return int(bool(missed))

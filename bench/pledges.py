@@ -84,7 +84,9 @@ class Village(Watcher):
     def __init__(self, setting: Setting) -> None:
         self.setting = setting
         size = setting.people
-        follows = {one: to - {size} for one, to in draw_follows(setting.seed, size).items()}
+        follows = {
+            follower: to - {size} for follower, to in draw_follows(setting.seed, size).items()
+        }
         firsts = range(0, size, setting.circle_size)
         for first in firsts[1:]:  # a link into a circle also makes friends
             follows[first].add(0)
@@ -105,7 +107,7 @@ class Village(Watcher):
         for person in self.people:
             known = {circle[0].peer.number for circle in person.joined.values()}
             known = (known | follows[person.peer.number]) - {person.peer.number}
-            offer_shuffled(person.peer, [self.world.peers[each] for each in sorted(known)])
+            offer_shuffled(person.peer, [self.world.peers[number] for number in sorted(known)])
             person.peer.hops_max = setting.hops
 
     def delivered(self, end: End, command: Command) -> None:
@@ -113,10 +115,15 @@ class Village(Watcher):
 
     def statement(self, data: bytes) -> Statement:
         if data not in self._statements:
-            one = self.world.feed_format.chain_text(data)
-            assert isinstance(one, ChainedMessage)
+            message = self.world.feed_format.chain_text(data)
+            assert isinstance(message, ChainedMessage)
             self._statements[data] = Statement(
-                one.key, one.author, one.sequence, orjson.loads(one.content), "", one.timestamp
+                message.key,
+                message.author,
+                message.sequence,
+                orjson.loads(message.content),
+                "",
+                message.timestamp,
             )
         return self._statements[data]
 
@@ -146,8 +153,8 @@ class Person:
         self._stewards_had: list[int] = []
         self._circles: list[Circle] = []
 
-    def publish(self, said: Any) -> Statement:
-        self.peer.publish(said)
+    def publish(self, payload: Any) -> Statement:
+        self.peer.publish(payload)
         return self.village.statement(self.peer.log.feeds[self.id][-1])
 
     def read(self) -> list[Statement]:
@@ -180,8 +187,8 @@ class Person:
     def poll_in(self, key: MsgId) -> Tally | None:
         """Return the state of the only question of a circle."""
         statements = self.read()
-        asked = (each for each in statements if each.type == POLL)
-        first = next((each for each in asked if each.content["circle"] == key), None)
+        polls = (statement for statement in statements if statement.type == POLL)
+        first = next((poll for poll in polls if poll.content["circle"] == key), None)
         messages = content.read_poll_messages(first.key, statements) if first else None
         return tally(messages, read_circle(key, statements)) if messages else None
 
@@ -189,7 +196,7 @@ class Person:
         """Act if enough of the people whose feeds are here have acted."""
         others = self.peer.log.feeds.keys() - {self.id}
         acting = sum(
-            self.peer.log.received(one.author) >= one.sequence for one in self.village.acts
+            self.peer.log.received(act.author) >= act.sequence for act in self.village.acts
         )
         if acting / max(1, len(others)) >= self.threshold:
             self.village.acts.append(self.publish({"type": ACTED}))
@@ -209,7 +216,7 @@ class Person:
             self.pledge()  # a pledge that is met can still be joined
         elif own.verdict is not None and own.verdict.name == MET:
             acting = pledgers(own.latest.answers, own.verdict.choices[0])
-            self.is_acting = any(each.author == self.id for each in acting)
+            self.is_acting = any(answer.author == self.id for answer in acting)
 
     def delegate(self) -> None:
         """Ask, pass down, close, report and bring back the result, whichever is due."""
@@ -227,18 +234,18 @@ class Person:
             copy = replace(top.poll, circle=child, origin=top.poll.key, counts_people=False)
             if now_ms < deadline_ms:
                 self.publish(content.encode_poll(replace(copy, deadline_ms=deadline_ms)))
-        elif own.close and not any(each.author == self.id for each in top.messages.answers):
+        elif own.close and not any(answer.author == self.id for answer in top.messages.answers):
             report = Report(child, own.close.statement.key, own.count.totals)
             self.publish(content.encode_answer(top.poll, Vote(report=report)))
         elif top.state == CHECKED and top.close and top.verdict and own.outcome is None:
             result = {"verdict": top.verdict.name, "totals": top.count.totals}
             outcome = content.encode_outcome(own.poll, top.verdict.choices, "")
             self.publish({**outcome, "result": {**result, "close": top.close.statement.key}})
-        for each in filter(None, (own, top)):
-            is_due = now_ms >= (each.poll.deadline_ms or 0) + day_ms
-            if is_due and each.state == OPEN and each.closer == self.id and each.circle:
-                counted = each.count.answers, each.count.totals
-                self.publish(content.encode_close(each.poll, each.circle.last, *counted))
+        for question in filter(None, (own, top)):
+            is_due = now_ms >= (question.poll.deadline_ms or 0) + day_ms
+            if is_due and question.state == OPEN and question.closer == self.id and question.circle:
+                counted = question.count.answers, question.count.totals
+                self.publish(content.encode_close(question.poll, question.circle.last, *counted))
 
     def _ask(self, circle: MsgId, deadline_ms: int) -> None:
         size = self.village.setting.people
@@ -257,20 +264,27 @@ class Person:
 
     def stored_kb(self, authors: Iterable[FeedId] | None = None) -> float:
         feeds = self.peer.log.feeds
-        return sum(len(data) for each in authors or feeds for data in feeds.get(each, ())) / 1000
+        return (
+            sum(len(data) for author in authors or feeds for data in feeds.get(author, ())) / 1000
+        )
 
 
 def found(people: Sequence[Person], children: Sequence[MsgId] = ()) -> MsgId:
     """Have the first person found a circle and admit the others, as delegates of any children."""
     steward, *others = people
     key = steward.publish({"type": CIRCLE, "name": f"Circle {steward.peer.number}"}).key
-    for each in others:
-        each.publish(encode_request(key, steward.id, key, is_joined=True))
-    admission = {"type": CIRCLE, "circle": key, "after": key, "add": [each.id for each in others]}
-    seats = {each.id: child for each, child in zip(people, children, strict=False)}
+    for person in others:
+        person.publish(encode_request(key, steward.id, key, is_joined=True))
+    admission = {
+        "type": CIRCLE,
+        "circle": key,
+        "after": key,
+        "add": [person.id for person in others],
+    }
+    seats = {person.id: child for person, child in zip(people, children, strict=False)}
     steward.publish({**admission, "seats": seats} if seats else admission)
-    for each in people:
-        each.joined[key] = people
+    for person in people:
+        person.joined[key] = people
     return key
 
 
@@ -288,7 +302,7 @@ def run(setting: Setting) -> Result:
             if look % LOOKS == 0:
                 village.begin_day(rng)
             world.run(world.now + DAY_S / LOOKS / 2)
-            for person in (each for each in people if each.peer.is_up):
+            for person in (resident for resident in people if resident.peer.is_up):
                 has_news = person.read_minutes()
                 is_delegate = len(person.joined) > 1
                 if look >= 0 and is_delegate:
@@ -298,10 +312,10 @@ def run(setting: Setting) -> Result:
                 if look >= 0 and not person.is_imitating:
                     person.imitate()
             world.run(world.now + DAY_S / LOOKS / 2)
-            answered.append(fmean(each.has_answered for each in people))
-            acting.append(fmean(each.is_acting for each in people))
+            answered.append(fmean(person.has_answered for person in people))
+            acting.append(fmean(person.is_acting for person in people))
             imitating.append(len(village.acts) / len(people))
-    members = [each for each in people if len(each.joined) == 1]
+    members = [person for person in people if len(person.joined) == 1]
     top = village.delegates[0].poll_in(village.parent)
     met = top.verdict.choices if top and top.verdict else ()
     return Result(
@@ -310,12 +324,12 @@ def run(setting: Setting) -> Result:
         acting[LOOKS:],
         imitating[LOOKS:],
         counted=top.count.totals[met[0]] / len(people) if top and met else 0,
-        stored_kb=fmean(each.stored_kb() for each in members),
+        stored_kb=fmean(member.stored_kb() for member in members),
         circle_kb=fmean(
-            each.stored_kb([one.id for circle in each.joined.values() for one in circle])
-            for each in members
+            member.stored_kb([person.id for circle in member.joined.values() for person in circle])
+            for member in members
         ),
-        received_kb=fmean(village.received[each.peer.number] for each in members) / 1000,
-        delegate_kb=fmean(each.stored_kb() for each in village.delegates),
-        everything_kb=sum(each.stored_kb([each.id]) for each in people),
+        received_kb=fmean(village.received[member.peer.number] for member in members) / 1000,
+        delegate_kb=fmean(delegate.stored_kb() for delegate in village.delegates),
+        everything_kb=sum(person.stored_kb([person.id]) for person in people),
     )

@@ -41,18 +41,18 @@ class Probe:
 
     def complete_peers(self) -> int:
         """Return how many peers have verified and indexed as many messages as any peer has."""
-        stores = [each.store for each in self._peers()]
-        most = max(each.log.last_no for each in stores)
+        stores = [service.store for service in self._peers()]
+        most = max(store.log.last_no for store in stores)
         return sum(
-            each.log.last_no == most
-            and not each.log.unaudited_count()
-            and all(view.folded == view.total for view in each.views.progress())
-            for each in stores
+            store.log.last_no == most
+            and not store.log.unaudited_count()
+            and all(view.folded == view.total for view in store.views.progress())
+            for store in stores
         )
 
     def circle_sizes(self) -> list[int]:
         """Return the number of members that each peer finds in its circle."""
-        peers = [each.peer_for("") for each in self._peers()]
+        peers = [service.peer_for("") for service in self._peers()]
         return [len(circle.members) for peer in peers for circle in peer.circles.joined()]
 
     def switched_peers(self) -> int:
@@ -65,12 +65,12 @@ class Probe:
 
     def last_keys(self) -> set[str | None]:
         """Return the hashes of the keys that open each peer's last message; None if none does."""
-        found: set[str | None] = set()
+        key_hashes: set[str | None] = set()
         for peer in self._peers():
             (stored,) = peer.store.log.at_numbers([peer.store.log.last_no])
             unsealed = decrypt(peer.keyring, stored)
-            found.add(unsealed.key_hash if unsealed else None)
-        return found
+            key_hashes.add(unsealed.key_hash if unsealed else None)
+        return key_hashes
 
     def last_bytes(self) -> int:
         """Return the size of the host's last message."""

@@ -55,8 +55,8 @@ class ProbedPeer(LichenPeer):
     def _start_command(self) -> list[str]:
         command = super()._start_command()
         script = Path(__file__).with_name("probe.py")
-        place = command.index("-m")
-        command[place : place + 2] = [*self.python_options, "-P", str(script), str(self._socket)]
+        index = command.index("-m")
+        command[index : index + 2] = [*self.python_options, "-P", str(script), str(self._socket)]
         return command
 
 
@@ -129,20 +129,20 @@ class ProbedStreet(Site):
     def shows(self, phone: httpx.Client, *texts: str) -> bool:
         """Return whether the chat has these texts."""
         page = phone.get(self.chat).raise_for_status().text
-        return all(each in page for each in texts)
+        return all(text in page for text in texts)
 
     def _waits_for_machine(self) -> bool:
         """Return whether a thread has work: on a busy machine, low use of CPU proves little."""
         try:
             threads = psutil.Process(self.peer.pid).threads()
-            states = {psutil.Process(each.id).status() for each in threads}
+            states = {psutil.Process(thread.id).status() for thread in threads}
         except psutil.NoSuchProcess:  # a thread has just ended
             return True
         return bool(states & {psutil.STATUS_RUNNING, psutil.STATUS_DISK_SLEEP})
 
     def _counters(self) -> dict[str, float]:
         pid = self.peer.pid
-        loop = next(each for each in psutil.Process(pid).threads() if each.id == pid)
+        loop = next(thread for thread in psutil.Process(pid).threads() if thread.id == pid)
         return {
             "cpu_s": cpu_s(pid),
             "loop_cpu_s": loop.user_time + loop.system_time,

@@ -179,9 +179,9 @@ def compare(count: int, names: Sequence[str]) -> list[Row]:
     if results.keys() == PUBS.keys():
         ours = results["lichen"]
         results["lichen / ssb-server"] = {
-            figure: ours[figure] / theirs
-            for figure, theirs in results["ssb-server"].items()
-            if theirs
+            figure: ours[figure] / baseline
+            for figure, baseline in results["ssb-server"].items()
+            if baseline
         }
     return [Row(title, name, figures) for name, figures in results.items()]
 

@@ -35,20 +35,20 @@ WAYS: dict[str, Callable[[Any], object]] = {
 def measure(folder: Path) -> list[Row]:
     """Return the medians of new peers that take turns. Later rounds favour V8, which warms up."""
     folder.mkdir(parents=True, exist_ok=True)
-    runs = [{way: _measure(way, folder) for way in WAYS} for _ in range(RUNS)]
-    rows = [Row("publishing", way, medians([run[way] for run in runs])) for way in WAYS]
+    runs = [{subject: _measure(subject, folder) for subject in WAYS} for _ in range(RUNS)]
+    rows = [Row("publishing", subject, medians([run[subject] for run in runs])) for subject in WAYS]
     return [*rows, Row("publishing", "the disk alone", _times(_flush(folder)))]
 
 
-def _measure(way: str, folder: Path) -> dict[str, float]:
-    peer = make_peer(way.partition(",")[0], Path(tempfile.mkdtemp(dir=folder)) / "peer")
+def _measure(subject: str, folder: Path) -> dict[str, float]:
+    peer = make_peer(subject.partition(",")[0], Path(tempfile.mkdtemp(dir=folder)) / "peer")
     try:
         peer.start()
         peer.publish_many(CONTENTS[:100])
         rates = []
         for _ in range(ROUNDS):
             began = time.monotonic()
-            WAYS[way](peer)
+            WAYS[subject](peer)
             rates.append(BATCHED / (time.monotonic() - began))
         times = []
         for number in range(SINGLE):

@@ -136,23 +136,26 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
     folded: list[figures.Row] = []
     answers: list[tuple[int, dict[str, list[float]], dict[str, Any]]] = []
     for log, lines in logs:
-        mine, folding, subjects = measure_lichen(log)
+        lichen_answers, folding, subjects = measure_lichen(log)
         size = int(folding.pop("messages"))
         folded.append(figures.Row("logs", f"lichen, {size:,}", folding))
-        theirs = {}
+        baseline_answers = {}
         if lines is not None:
             result = ask_baseline(folder / "rival", log, lines, subjects)
-            theirs = result.pop("answers")
+            baseline_answers = result.pop("answers")
             folded.append(figures.Row("logs", f"ssb-db2, {size:,}", result, "asked each once"))
-        answers.append((size, mine, theirs))
+        answers.append((size, lichen_answers, baseline_answers))
     yield folded
     for name in answers[0][1]:
-        rows = [row_of(name, f"lichen, {size:,}", mine[name]) for size, mine, _ in answers]
+        rows = [
+            row_of(name, f"lichen, {size:,}", lichen_answers[name])
+            for size, lichen_answers, _ in answers
+        ]
         for row in rows[1:]:
             row.figures["growth"] = row.figures["median_ms"] / rows[0].figures["median_ms"]
-        size, _, theirs = answers[0]
-        if name in theirs:
-            baseline = row_of(name, f"ssb-db2, {size:,}", theirs[name]["taken"])
+        size, _, baseline_answers = answers[0]
+        if name in baseline_answers:
+            baseline = row_of(name, f"ssb-db2, {size:,}", baseline_answers[name]["taken"])
             for row in rows:
                 row.figures["of_theirs"] = row.figures["median_ms"] / baseline.figures["median_ms"]
             rows.insert(1, baseline)
@@ -216,14 +219,15 @@ class open_store:  # noqa: N801 (used as a function)
 
 def choose(store: Store, own: FeedId) -> Subjects:
     """Choose subjects of about the same size in every log."""
-    others = [one for one in store.log.clock().items() if one[0] != own]
-    author = max(others, key=lambda one: one[1])[0]
+    others = [clock_entry for clock_entry in store.log.clock().items() if clock_entry[0] != own]
+    author = max(others, key=lambda clock_entry: clock_entry[1])[0]
     cards = timeline.home_page(store, own, limit=50).cards
-    card = min(cards, key=lambda each: abs(each.reply_count - REPLIES))
+    card = min(cards, key=lambda candidate: abs(candidate.reply_count - REPLIES))
     votes = map(read_entry, store.views.by_type("vote", LogPage(limit=200)))
-    targets = [MsgId(vote.link) for vote in (parse_vote(each.content) for each in votes) if vote]
+    targets = [MsgId(vote.link) for vote in (parse_vote(entry.content) for entry in votes) if vote]
     likes = {
-        key: sum(one.count for one in said) for key, said in reactions(store, own, targets).items()
+        key: sum(reaction.count for reaction in target_reactions)
+        for key, target_reactions in reactions(store, own, targets).items()
     }
     liked = min(likes, key=lambda key: abs(likes[key] - LIKES))
     return Subjects(own, author, card.thread, liked)
@@ -278,7 +282,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
 
 def reading(ask: Callable[[], Iterable[Stored]]) -> Callable[[], object]:
     """Wrap a query so that it also parses each message."""
-    return lambda: [read_entry(each) for each in ask()]
+    return lambda: [read_entry(stored) for stored in ask()]
 
 
 def timed(ask: Callable[[], object]) -> list[float]:
@@ -330,15 +334,15 @@ def measure_start(home: Path, messages: int) -> figures.Row:
 def ask_baseline(path: Path, log: Path, lines: Path, about: Subjects) -> dict[str, Any]:
     """Ask ssb-db2 for messages, and its plugins for pages."""
     run_baseline("folding.js", {"path": str(path), "lines": str(lines)})
-    asked = {"path": str(path), "secret": str(log / "secret"), "runs": RUNS}
-    return run_baseline("queries.js", asked | msgspec.to_builtins(about))
+    request = {"path": str(path), "secret": str(log / "secret"), "runs": RUNS}
+    return run_baseline("queries.js", request | msgspec.to_builtins(about))
 
 
-def run_baseline(script: str, asked: dict[str, Any]) -> dict[str, Any]:
+def run_baseline(script: str, request: dict[str, Any]) -> dict[str, Any]:
     """Run a script of ssb-db2, and return what it answers."""
     install.install("modern")
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
-    command = [str(install.NODE), str(Path(__file__).with_name(script)), json.dumps(asked)]
+    command = [str(install.NODE), str(Path(__file__).with_name(script)), json.dumps(request)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
     result: dict[str, Any] = json.loads(done.stdout)
     return result

@@ -54,13 +54,13 @@ class Place:
         for number, member in enumerate(self.members):
             self.write(member, {"type": "about", "about": member.id, "name": f"Member {number}"})
         invited = [self.members[0].id] if is_private else []
-        asked = {"name": "Mill Lane", "private": is_private, "people": invited}
-        self.key = last = peer.call("circles.create", asked)["id"]
+        request = {"name": "Mill Lane", "private": is_private, "people": invited}
+        self.key = last = peer.call("circles.create", request)["id"]
         self._group = self._open_invitation(self.members[0]) if is_private else None
         for member in self.members:
             self.write(member, encode_request(self.key, FeedId(peer.feed), last, is_joined=True))
         for first in range(0, size - 1, ADMITTED_MAX):
-            added = [each.id for each in self.members[first : first + ADMITTED_MAX]]
+            added = [member.id for member in self.members[first : first + ADMITTED_MAX]]
             last = self.publish({"type": CIRCLE, "circle": self.key, "after": last, "add": added})
         self.last = last
         """The last entry of the minutes."""
@@ -73,23 +73,23 @@ class Place:
             boxed = parse_boxed(json.dumps(value["content"]).encode())
             opened = boxed and unbox2(boxed.data, steward, value["previous"], keys)
             if opened and isinstance(
-                found := parse_group_content(json.loads(opened.plain)), AddMember
+                invitation := parse_group_content(json.loads(opened.plain)), AddMember
             ):
-                return found.group
+                return invitation.group
         raise AssertionError("the member is not invited")
 
-    def publish(self, said: Any) -> MsgId:
+    def publish(self, payload: Any) -> MsgId:
         """Publish as the owner."""
         readers = self._group.id if self._group else ""
-        return MsgId(self.peer.call("publish", addressed(said, readers))["key"])
+        return MsgId(self.peer.call("publish", addressed(payload, readers))["key"])
 
-    def write(self, member: SignedFeed, said: Any) -> MsgId:
+    def write(self, member: SignedFeed, payload: Any) -> MsgId:
         """Sign as a member; ``deliver`` gives it to the peer."""
         if group := self._group:
-            letter = Letter(encode_for_group(said, group, Tips(())), [group.recipient])
+            letter = Letter(encode_for_group(payload, group, Tips(())), [group.recipient])
             previous = member.state.key if member.state else None
-            said = json.loads(seal_letter(letter, member.id, previous, os.urandom(KEY_BYTES)))
-        message = member.add(said, 1000 * time.time())
+            payload = json.loads(seal_letter(letter, member.id, previous, os.urandom(KEY_BYTES)))
+        message = member.add(payload, 1000 * time.time())
         self._waiting.append(message.data)
         return message.key
 
@@ -114,11 +114,11 @@ class Place:
                 circle=self.key,
             )
 
-        asked = question(self.write(self.members[0], content.encode_poll(question(self.key))))
-        self.publish(content.encode_answer(asked, Vote((0,))))
+        poll = question(self.write(self.members[0], content.encode_poll(question(self.key))))
+        self.publish(content.encode_answer(poll, Vote((0,))))
         for number in range(len(self.members)):
-            self.answer(asked, number, "" if number % 4 else f"I have *{number}* reasons.")
-        return asked
+            self.answer(poll, number, "" if number % 4 else f"I have *{number}* reasons.")
+        return poll
 
     def answer(self, question: Poll, number: int, reason: str) -> None:
         vote = Vote((number % len(question.options),))
@@ -163,17 +163,17 @@ class Timer:
 
 def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
     for kind in (Kind.PROPOSAL, Kind.PLEDGE):
-        asked = place.ask(kind, "Clear the stream")
+        poll = place.ask(kind, "Clear the stream")
         subject = f"question, {readers} {kind}"
-        path = f"/questions/{segment_of(asked.key)}"
-        yield timer.page(subject, path, asked.title)
+        path = f"/questions/{segment_of(poll.key)}"
+        yield timer.page(subject, path, poll.title)
 
-        def answer(number: int, asked: Poll = asked) -> None:
-            place.answer(asked, number + 1, f"On second thought, {number}.")
+        def answer(number: int, poll: Poll = poll) -> None:
+            place.answer(poll, number + 1, f"On second thought, {number}.")
 
-        yield timer.page(f"{subject}, after an answer", path, asked.title, answer)
-        found = place.peer.call("polls.get", asked.key)
-        assert found["answerCount"] == len(place.members) + 1, "every answer counts"
+        yield timer.page(f"{subject}, after an answer", path, poll.title, answer)
+        details = place.peer.call("polls.get", poll.key)
+        assert details["answerCount"] == len(place.members) + 1, "every answer counts"
 
 
 def baseline_rows(place: Place, timer: Timer) -> Iterator[Row]:
@@ -187,10 +187,10 @@ def baseline_rows(place: Place, timer: Timer) -> Iterator[Row]:
 
 
 def list_rows(place: Place, timer: Timer, readers: str, questions: int) -> Iterator[Row]:
-    asked = [place.ask(Kind.PROPOSAL, f"Proposal {number}") for number in range(questions)]
+    polls = [place.ask(Kind.PROPOSAL, f"Proposal {number}") for number in range(questions)]
 
     def answer(number: int) -> None:
-        place.answer(asked[number % questions], number + 1, "On second thought.")
+        place.answer(polls[number % questions], number + 1, "On second thought.")
 
     for subject, path in ("circles", "/circles"), ("circle", f"/circles/{segment_of(place.key)}"):
         yield timer.page(f"{subject}, {readers}", path, "Mill Lane")

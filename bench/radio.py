@@ -46,7 +46,7 @@ def measure(pool: Executor, seeds: range) -> Iterator[Figure]:
     ) -> tuple[list[RadioOutcome], list[RadioOutcome], float]:
         ours = list(pool.map(scenario, seeds))
         flooded = list(pool.map(partial(scenario, floods=True), seeds))
-        return ours, flooded, fmean(each.pairwise_s for each in ours)
+        return ours, flooded, fmean(outcome.pairwise_s for outcome in ours)
 
     def figure(name: str, unit: str, of: Measure, **bound: float) -> Figure:
         rivals = {"flooding": of(flooded)} | ({"pairwise": pairwise_s} if of is airtime_s else {})
@@ -61,7 +61,7 @@ def measure(pool: Executor, seeds: range) -> Iterator[Figure]:
     yield figure("30 stations: airtime", "s", airtime_s)
     yield figure("30 stations: until the last, median", "s", duration_s)
     ours, flooded, pairwise_s = run(scenarios.missed_day)
-    minimum_s = fmean(each.minimum_s for each in ours)
+    minimum_s = fmean(outcome.minimum_s for outcome in ours)
     yield figure("missed day: delivered in an hour", "%", served, at_least=100)
     rivals = {"pairwise": pairwise_s / minimum_s}
     yield Figure(
@@ -105,21 +105,21 @@ def main() -> int:
     print(f"1,200 bit/s, {scenarios.LOSS:.0%} loss, {len(seeds)} seeds")
     passes = True
     with ProcessPoolExecutor() as pool:
-        for each in measure(pool, seeds):
+        for figure in measure(pool, seeds):
             bound = (
-                f"<= {each.at_most}"
-                if each.at_most
-                else f">= {each.at_least}"
-                if each.at_least
+                f"<= {figure.at_most}"
+                if figure.at_most
+                else f">= {figure.at_least}"
+                if figure.at_least
                 else ""
             )
-            verdict = "MISS" if not each.passes else "pass" if bound else ""
-            rivals = ", ".join(f"{who} {_write(value)}" for who, value in each.rivals.items())
-            ours = f"{_write(each.ours)} {each.unit}"
+            verdict = "MISS" if not figure.passes else "pass" if bound else ""
+            rivals = ", ".join(f"{who} {_write(value)}" for who, value in figure.rivals.items())
+            ours = f"{_write(figure.ours)} {figure.unit}"
             print(
-                f"{verdict:4}  {each.name:40}  {bound:7}  {ours:9}  {rivals}".rstrip(), flush=True
+                f"{verdict:4}  {figure.name:40}  {bound:7}  {ours:9}  {rivals}".rstrip(), flush=True
             )
-            passes &= each.passes
+            passes &= figure.passes
     return 0 if passes else 1
 
 

@@ -32,12 +32,12 @@ def measure(protocol: Literal["pcp", "nat-pmp", "upnp"]) -> list[float]:
                 peer.start()
                 peer.call("lichen.reach")  # the first call of any method imports them all
                 began = time.monotonic()
-                ways = peer.call("lichen.setReach", {"way": "mapping", "on": True, "waitS": 10})
+                reach = peer.call("lichen.setReach", {"way": "mapping", "on": True, "waitS": 10})
                 seconds.append(time.monotonic() - began)
             finally:
                 peer.stop()
-            if ways["mapping"]["cause"] != protocol:
-                sys.exit(f"not mapped by {protocol}: {ways['mapping']}")
+            if reach["mapping"]["cause"] != protocol:
+                sys.exit(f"not mapped by {protocol}: {reach['mapping']}")
     return seconds
 
 

@@ -94,8 +94,8 @@ async def _stream(room: AnyRoom) -> dict[str, float]:
         target.send(far, await target.take(far))
         await origin.take(near)
         one_way_ms.append((time.perf_counter() - began) * 500)
-    for each in (origin, target):
-        each.link.abort("done")
+    for caller in (origin, target):
+        caller.link.abort("done")
     return {
         "bare_cpu_ms_per_mb": used_s * 1e9 / (RUNS * RUN_BYTES),
         "latency_ms": statistics.median(one_way_ms),

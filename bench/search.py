@@ -92,11 +92,11 @@ def measure(
         total = store.log.last_no
         folding = fold(store)
         questions, me = choose_questions(store)
-        mine = ask_all(store, me, questions, runs)
-    theirs: dict[str, Any] = {}
+        lichen_answers = ask_all(store, me, questions, runs)
+    baseline_answers: dict[str, Any] = {}
     if lines is not None:
         result = ask_baseline(folder, lines, questions, runs)
-        theirs = result["answers"]
+        baseline_answers = result["answers"]
         per_message = round(result["index_bytes"] / total, 1)
         seconds = {"seconds": result["index_s"], "bytes_per_message": per_message}
         folding.append(figures.Row(folding[0].bench, "ssb-search2", seconds, "after loading"))
@@ -111,13 +111,13 @@ def measure(
         bench = f"search, {name}: {text if len(text) < 50 else '…'}"
         rows = []
         for kind in KINDS:
-            rows.append(row_of(bench, f"lichen, {total:,}{kind}", *mine[name, kind]))
+            rows.append(row_of(bench, f"lichen, {total:,}{kind}", *lichen_answers[name, kind]))
             if grown:
                 row = row_of(bench, f"lichen, {size:,}{kind}", *grown[name, kind])
                 row.figures["growth"] = row.figures["median_ms"] / rows[-1].figures["median_ms"]
                 rows.append(row)
-        if name in theirs:
-            of = theirs[name]
+        if name in baseline_answers:
+            of = baseline_answers[name]
             rows.append(
                 row_of(bench, f"ssb-search2, {total:,}", of["taken"], of["cpu_ms"], of["found"])
             )
@@ -176,7 +176,7 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
     """Choose words by frequency, of letters only, since ssb-search2 tokenises differently."""
     with apsw.Connection(str(store.directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY) as db:
         db.execute("CREATE VIRTUAL TABLE temp.frequency USING fts5vocab('main', 'search', 'row')")
-        found = [
+        term_counts = [
             (str(term), int(str(count)))
             for term, count in db.execute(
                 "SELECT term, doc FROM temp.frequency WHERE length(term) BETWEEN 5 AND 12"
@@ -189,9 +189,9 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
         ).get
     assert isinstance(early_s, int | float), "messages have times"
     long_ago = time.strftime("%Y-%m-%d", time.gmtime(early_s))
-    common, second = (term for term, _ in found[:2])
-    rare = min(found, key=lambda one: abs(one[1] - RARE_MESSAGES))[0]
-    longest = max(store.log.clock().items(), key=lambda one: one[1])[0]
+    common, second = (term for term, _ in term_counts[:2])
+    rare = min(term_counts, key=lambda term_count: abs(term_count[1] - RARE_MESSAGES))[0]
+    longest = max(store.log.clock().items(), key=lambda clock_entry: clock_entry[1])[0]
     excerpt = ask_once(store, longest, common).found[0].excerpt.text.split()
     pair = next(
         (f"{a} {b}" for a, b in pairwise(excerpt) if (a + b).isalpha()),
@@ -211,9 +211,9 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
 
 def ask_once(store: Store, me: FeedId, text: str) -> Answer:
     """Ask as a page does."""
-    asked = run_search(store, me, text, time.time())
-    assert isinstance(asked, SearchResult), asked
-    return asked.answer
+    search_result = run_search(store, me, text, time.time())
+    assert isinstance(search_result, SearchResult), search_result
+    return search_result.answer
 
 
 def find_once(store: Store, me: FeedId, text: str) -> Matched:
@@ -242,14 +242,14 @@ def timed(work: Callable[[], Answer | Matched], runs: int) -> _Timed:
 
 
 def row_of(
-    bench: str, subject: str, taken: Sequence[float], cpu_ms: float, found: int
+    bench: str, subject: str, taken: Sequence[float], cpu_ms: float, hit_count: int
 ) -> figures.Row:
     result = {
         "median_ms": round(statistics.median(taken), 2),
         "p99_ms": round(figures.percentile(taken, 0.99), 2),
         "cpu_ms": round(cpu_ms, 2),
         "first_ms": round(taken[0], 2),
-        "found": float(found),
+        "found": float(hit_count),
     }
     return figures.Row(bench, subject, result)
 
@@ -264,7 +264,7 @@ def ask_baseline(folder: Path, lines: Path, questions: dict[str, str], runs: int
     }
     author, words = questions["a person's words"].removeprefix("author:").split()
     plain["a person's words"] = {"words": words, "author": author}
-    asked = {
+    request = {
         "path": str(folder / "rival"),
         "lines": str(lines),
         "questions": plain,
@@ -272,7 +272,7 @@ def ask_baseline(folder: Path, lines: Path, questions: dict[str, str], runs: int
     }
     script = Path(__file__).with_suffix(".js")
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
-    command = [str(install.NODE), str(script), json.dumps(asked)]
+    command = [str(install.NODE), str(script), json.dumps(request)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
     result: dict[str, Any] = json.loads(done.stdout)
     return result

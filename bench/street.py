@@ -106,7 +106,7 @@ class Site:
         return began
 
     def _codes(self) -> list[str]:
-        return [each["code"] for each in self.peer.call("poster.requests", self.circle)]
+        return [request["code"] for request in self.peer.call("poster.requests", self.circle)]
 
     def settle(self) -> None:
         """Wait until the process has nothing more to do."""

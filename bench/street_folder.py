@@ -71,9 +71,9 @@ def copy(folder: Path, target: Path) -> None:
         (os.link if is_photo else shutil.copy2)(source, to)
 
     shutil.copytree(folder, target, copy_function=copy_file)
-    for each in (target, *records.member_folders(target)):
+    for peer_folder in (target, *records.member_folders(target)):
         # Opening it as a store would upgrade it.
-        with closing(apsw.Connection(str(each / "local.db"))) as db:
+        with closing(apsw.Connection(str(peer_folder / "local.db"))) as db:
             db.execute("DELETE FROM settings WHERE name = ?", (origin.SETTING,))
 
 
@@ -144,9 +144,11 @@ async def _add_member(
 async def _receive(peer: Service, messages: Sequence[Message]) -> None:
     """Store the messages as received at the end of their week, and index them."""
     founded_ms = messages[0].timestamp + DAY_MS
-    for week, grouped in groupby(messages, lambda each: (each.timestamp - founded_ms) // WEEK_MS):
+    for week, grouped in groupby(
+        messages, lambda message: (message.timestamp - founded_ms) // WEEK_MS
+    ):
         batch = [*grouped]
-        raw = [RawMessage(each.author, each.sequence, each.data) for each in batch]
+        raw = [RawMessage(message.author, message.sequence, message.data) for message in batch]
         with patch.object(peer.store, "_clock_ms", return_value=batch[-1].timestamp):
             await asyncio.wrap_future(peer.store.ingest(raw, verifies_all=True))
         if week < 0:  # with the group's key known, the rest is decrypted once
@@ -157,7 +159,7 @@ async def _receive(peer: Service, messages: Sequence[Message]) -> None:
 
 
 async def _index(peer: Service) -> None:
-    views = [each.name for each in peer.store.views.progress()]
+    views = [view.name for view in peer.store.views.progress()]
     await asyncio.wrap_future(peer.store.wait_folded(*views))
     peer.groups.memberships.refresh()
     await peer.groups.memberships.caught_up()

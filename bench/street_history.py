@@ -146,13 +146,13 @@ class History:
         details = choice if week % 2 else self._dates(8)
         poll = self._ask(self._rng.choice(self._people), f"Question {week}", details, 5)
         voters = self._some(VOTERS)
-        return poll, [self._answer(each, poll, self._rng.randrange(3)) for each in voters]
+        return poll, [self._answer(voter, poll, self._rng.randrange(3)) for voter in voters]
 
     def _fill_rota(self, week: int) -> None:
         starts = [self._in_days(day + 1) for day in range(SHIFTS)]
         details: Content = {
             "type": "signUp",
-            "choices": [each[:16].replace("T", " ") for each in starts],
+            "choices": [start[:16].replace("T", " ") for start in starts],
             "needed": [1] * SHIFTS,
             "zone": "UTC",
             "starts": [*starts],
@@ -163,9 +163,9 @@ class History:
             self._answer(person, rota, shift)
 
     def _ask(self, asker: Identity, title: str, details: Content, days: int) -> Poll:
-        asked: Content = {"type": content.POLL, "version": "v1", "title": title}
-        asked |= {"closesAt": self._in_days(days), "details": details, "circle": self._circle}
-        poll = content.parse_poll(self._say(asker, asked))
+        question: Content = {"type": content.POLL, "version": "v1", "title": title}
+        question |= {"closesAt": self._in_days(days), "details": details, "circle": self._circle}
+        poll = content.parse_poll(self._say(asker, question))
         assert poll is not None, "it is well formed"
         return poll
 
@@ -175,7 +175,7 @@ class History:
 
     def _close(self, poll: Poll, answers: list[SignedAnswer]) -> None:
         close = content.encode_close(poll, self._last_entry, answers, rules.add_up(poll, answers))
-        asker = next(each for each in self._people if each.id == poll.asker)
+        asker = next(person for person in self._people if person.id == poll.asker)
         closer = self._steward if rules.is_closed_by_steward(poll) else asker
         key = self._say(closer, close).key
         if closer == self._steward:
@@ -193,10 +193,10 @@ class History:
 
     # Signing
 
-    def _say(self, author: Identity, said: Content) -> Statement:
-        text = groups.encode_for_group(said, self._group, groups.Tips([self._tip]))
+    def _say(self, author: Identity, payload: Content) -> Statement:
+        text = groups.encode_for_group(payload, self._group, groups.Tips([self._tip]))
         message = self._send(author, Letter(text, [self._group.recipient]))
-        return Statement(message.key, author.id, message.sequence, said, self._group.id)
+        return Statement(message.key, author.id, message.sequence, payload, self._group.id)
 
     def _send(self, author: Identity, letter: Letter) -> Message:
         state = self._states.get(author.id)
@@ -206,8 +206,8 @@ class History:
         self._tip: MsgId = message.key
         return message
 
-    def _publish(self, author: Identity, said: Content) -> None:
-        text = encode_compact(said).encode()
+    def _publish(self, author: Identity, payload: Content) -> None:
+        text = encode_compact(payload).encode()
         self._sign(author, seal_content(text, author.id, os.urandom(SEAL_BYTES)))
 
     def _sign(self, author: Identity, text: bytes) -> Message:

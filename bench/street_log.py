@@ -37,13 +37,13 @@ async def _write(service: Service, count: int) -> None:
     (joined,) = service.groups.memberships.joined().values()
     letter = partial(_letter, joined.group, CorpusRng(count))
     await service.publish_sealed([letter] * count)
-    views = (each.name for each in service.store.views.progress())
+    views = (view.name for view in service.store.views.progress())
     await asyncio.wrap_future(service.store.wait_folded(*views))
 
 
-def _letter(group: Group, rng: CorpusRng, made: Sequence[Message]) -> Letter:
+def _letter(group: Group, rng: CorpusRng, earlier: Sequence[Message]) -> Letter:
     content: dict[str, JsonValue] = {"type": "post", "text": write_words(rng, 12)}
-    if place := len(made) % THREAD_MESSAGES:
-        content |= {"root": made[-place].key, "branch": made[-1].key}
-    tips = Tips([each.key for each in made[-1:]])
+    if position := len(earlier) % THREAD_MESSAGES:
+        content |= {"root": earlier[-position].key, "branch": earlier[-1].key}
+    tips = Tips([message.key for message in earlier[-1:]])
     return Letter(encode_for_group(content, group, tips), [group.recipient])

@@ -60,16 +60,16 @@ def report_pledge(results: Sequence[Result], folder: Path) -> list[Figure]:
     print_table(
         Row(
             "% of everybody at the end",
-            f"seed {each.setting.seed}",
+            f"seed {result.setting.seed}",
             {
-                "counted_in_the_close": 100 * each.counted,
-                "act_with_pledge": 100 * each.acting[-1],
-                "act_without": 100 * each.imitating[-1],
+                "counted_in_the_close": 100 * result.counted,
+                "act_with_pledge": 100 * result.acting[-1],
+                "act_without": 100 * result.imitating[-1],
             },
         )
-        for each in results
+        for result in results
     )
-    worst = min(results, key=lambda each: each.acting[-1])
+    worst = min(results, key=lambda result: result.acting[-1])
     with picture(folder / "together-pledge.svg") as axes:
         days = [look / LOOKS for look in range(len(worst.acting) + 1)]
         for label, shares, color, style in (
@@ -77,14 +77,14 @@ def report_pledge(results: Sequence[Result], folder: Path) -> list[Figure]:
             ("act, with a pledge", worst.acting, BLUE, "-"),
             ("act, without a pledge", worst.imitating, ORANGE, "-"),
         ):
-            percents = [0, *(100 * each for each in shares)]
+            percents = [0, *(100 * share for share in shares)]
             axes.plot(days, percents, style, color=color, label=f"{label}: {percents[-1]:.1f} %")
         axes.legend(loc="center", bbox_to_anchor=(0.42, 0.45), frameon=False)
         axes.set(xlabel="days", ylabel="% of everybody", xlim=(0, days[-1]), ylim=(-3, 103))
         people = worst.setting.people
         offline = 100 * worst.setting.offline
         axes.set_title(f"{people:,} simulated people, {offline:.0f} % offline each day")
-    most = max(each.imitating[-1] for each in results)
+    most = max(result.imitating[-1] for result in results)
     return [
         Figure("act with a pledge", "%", 100 * worst.acting[-1], at_least=95),
         Figure("act without a pledge", "%", 100 * most, at_most=4.99),
@@ -97,18 +97,20 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
     print_table(
         Row(
             "per member",
-            f"hops {each.setting.hops}, {each.setting.people:,} people",
-            {name: getattr(each, name) for name in names},
+            f"hops {result.setting.hops}, {result.setting.people:,} people",
+            {name: getattr(result, name) for name in names},
         )
-        for each in results
+        for result in results
     )
     with picture(folder / "together-bytes.svg") as axes:
-        near, far = ([each for each in results if each.setting.hops == hops] for hops in (1, 2))
-        sizes = [each.setting.people for each in near]
+        near, far = (
+            [result for result in results if result.setting.hops == hops] for hops in (1, 2)
+        )
+        sizes = [result.setting.people for result in near]
         for label, values, color, style in (
-            ("a peer that stores everybody", [each.everything_kb for each in far], GREY, "s--"),
-            ("a member, 2 hops", [each.stored_kb for each in far], ORANGE, "^-"),
-            ("a member, 1 hop", [each.stored_kb for each in near], BLUE, "o-"),
+            ("a peer that stores everybody", [result.everything_kb for result in far], GREY, "s--"),
+            ("a member, 2 hops", [result.stored_kb for result in far], ORANGE, "^-"),
+            ("a member, 1 hop", [result.stored_kb for result in near], BLUE, "o-"),
         ):
             label_with_range = f"{label}: {values[0]:,.1f} to {values[-1]:,.1f} kB"
             axes.plot(sizes, values, style, color=color, label=label_with_range)
@@ -124,7 +126,7 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
 
 
 def spread(results: Sequence[Result]) -> float:
-    stored = [each.stored_kb for each in results]
+    stored = [result.stored_kb for result in results]
     return 100 * (max(stored) / min(stored) - 1)
 
 
@@ -159,12 +161,12 @@ def main() -> int:
         answers, questions, visits = (8, 2, 2) if options.small else (200, 300, 200)
         figures += report_pages(question_pages.measure(answers, questions, visits))
     print()
-    for each in figures:
-        bounds = {"at most": each.at_most, "at least": each.at_least}
+    for figure in figures:
+        bounds = {"at most": figure.at_most, "at least": figure.at_least}
         bound = "".join(f"{name} {value:g}" for name, value in bounds.items() if value)
-        verdict = "" if each.passes else " FAILS"
-        print(f"{each.name:34}{each.ours:7.1f} {each.unit:4}{bound}{verdict}")
-    return int(not all(each.passes for each in figures))
+        verdict = "" if figure.passes else " FAILS"
+        print(f"{figure.name:34}{figure.ours:7.1f} {figure.unit:4}{bound}{verdict}")
+    return int(not all(figure.passes for figure in figures))
 
 
 if __name__ == "__main__":

@@ -44,8 +44,8 @@ def main() -> None:
             street.admit(MEMBERS)
             street.wait_for_logs(MEMBERS, MESSAGES)
             for kind, start in ("photos", photo.getvalue()), ("refused files", b""):
-                found = _measure(street, phones, start.ljust(FILE_BYTES, b"\0"))
-                rows.append(Row(f"{UPLOADS} uploads at once", f"{kind}, {python}", found))
+                measured = _measure(street, phones, start.ljust(FILE_BYTES, b"\0"))
+                rows.append(Row(f"{UPLOADS} uploads at once", f"{kind}, {python}", measured))
     figures.print_table([figures.machine()])
     figures.print_table(rows)
 

@@ -36,8 +36,8 @@ class SteppedPeer(LichenPeer):
 
     def _start_command(self) -> list[str]:
         command = super()._start_command()
-        place = command.index("-m")
-        command[place : place + 2] = ["-P", stepped_clock.__file__]
+        index = command.index("-m")
+        command[index : index + 2] = ["-P", stepped_clock.__file__]
         return command
 
     def pass_time(self, seconds: int) -> None:

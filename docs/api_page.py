@@ -200,7 +200,11 @@ class Types:
         if origin is Annotated:
             return self.name(args[0])
         if origin in (Union, UnionType):
-            names = (self.name(each) for each in args if each is not msgspec.UnsetType)
+            names = (
+                self.name(alternative)
+                for alternative in args
+                if alternative is not msgspec.UnsetType
+            )
             return " or ".join(dict.fromkeys(names))
         if origin is Literal:
             return _choices(args)
@@ -236,7 +240,7 @@ class Types:
         if issubclass(hint, msgspec.Struct):
             return f"[{hint.__name__}](#{anchor(self._title(hint))})"
         if issubclass(hint, Enum):
-            return _choices(each.value for each in hint)
+            return _choices(member.value for member in hint)
         if issubclass(hint, str):
             return "string"
         raise TypeError(f"add the JSON type of {hint.__name__} to _TYPE_NAMES")
@@ -250,8 +254,8 @@ class Types:
             .split(".")
         )
         if struct not in self._titles:
-            places = accumulate(path, "{}.{}".format)
-            titles = (f"{struct.__name__} ({place})" for place in places)
+            prefixes = accumulate(path, "{}.{}".format)
+            titles = (f"{struct.__name__} ({prefix})" for prefix in prefixes)
             self._titles[struct] = next(t for t in titles if t not in self._titles.values())
         return self._titles[struct]
 

@@ -44,10 +44,12 @@ class Reference:
         self.root = click.Context(group, info_name="lichen", **group.context_settings)
         self.sections = built_in_tree().sections
         self.globals = _options(self.root)
-        uses = Counter(each for context in _walk(self.root) for each in _options(context))
-        common = [each for each, count in uses.items() if count >= SHARED_USES_MIN]
+        uses = Counter(option for context in _walk(self.root) for option in _options(context))
+        common = [option for option, count in uses.items() if count >= SHARED_USES_MIN]
         meanings = Counter(flags for flags, _text in common)
-        self.shared = sorted({each for each in common if meanings[each[0]] == 1} - {*self.globals})
+        self.shared = sorted(
+            {option for option in common if meanings[option[0]] == 1} - {*self.globals}
+        )
 
     def pages(self) -> dict[str, list[str]]:
         """Return the Markdown blocks of each page, by its path."""
@@ -62,8 +64,8 @@ class Reference:
                 else:
                     pages.setdefault(path, [f"# {title}", SEE_INDEX])
                     contexts = [top]
-                for each in contexts:
-                    pages[path] += [f"## {each.command_path}", *self._body(each)]
+                for context in contexts:
+                    pages[path] += [f"## {context.command_path}", *self._body(context)]
         return pages
 
     def _path(self, title: str, name: str) -> str:
@@ -96,9 +98,9 @@ class Reference:
             return
         usage = " ".join([context.command_path, *command.collect_usage_pieces(context)])
         yield from (code_block([usage], "text"), *_paragraphs(command))
-        options = [each for each in _options(context) if each not in self.globals]
-        yield _options_table(each for each in options if each not in self.shared)
-        if shared := [f"`{each[0]}`" for each in options if each in self.shared]:
+        options = [option for option in _options(context) if option not in self.globals]
+        yield _options_table(option for option in options if option not in self.shared)
+        if shared := [f"`{option[0]}`" for option in options if option in self.shared]:
             yield f"Shared options: {', '.join(shared)}."
         yield code_block(getattr(command, "examples", ()), "sh")
         codes = {*getattr(command, "exits", ())} - {*ALWAYS}
@@ -130,16 +132,20 @@ def _paragraphs(command: click.Command) -> Iterator[str]:
 
 def _describe_group(group: CommandGroup) -> str:
     sentences = [f"Without a subcommand, it runs `{group.default}`."] if group.default else []
-    own = {word: name for word, name in group.synonyms.items() if word not in VERBS.values()}
+    own = {
+        synonym: name for synonym, name in group.synonyms.items() if synonym not in VERBS.values()
+    }
     if own:
-        pairs = ", ".join(f"`{word}` for `{name}`" for word, name in sorted(own.items()))
+        pairs = ", ".join(f"`{synonym}` for `{name}`" for synonym, name in sorted(own.items()))
         sentences.append(f"Synonyms: {pairs}.")
     return " ".join(sentences)
 
 
 def _options(context: click.Context) -> list[Option]:
     params = context.command.get_params(context)
-    records = (each.get_help_record(context) for each in params if isinstance(each, click.Option))
+    records = (
+        param.get_help_record(context) for param in params if isinstance(param, click.Option)
+    )
     return [record for record in records if record]
 
 

@@ -133,20 +133,20 @@ def sdk_page() -> Iterator[str]:
         for title, names in sections.items():
             yield f"### {title}"
             for name in names:
-                found = _define(module, name)
+                definition = _define(module, name)
                 yield f"#### `{name}`"
-                yield code_block([found.signature], "python")
-                yield markdown(found.doc)
-                yield "\n".join(map(_list_item, found.members))
+                yield code_block([definition.signature], "python")
+                yield markdown(definition.doc)
+                yield "\n".join(map(_list_item, definition.members))
 
 
 def public_names() -> Iterator[str]:
     """Yield a line for each public name, followed by an indented one for each of its members."""
     for module in (*MODULES, "lichen.library"):
         for name in sorted(import_module(module).__all__):
-            found = _define(module, name)
-            yield f"{module}.{found.outline}"
-            yield from sorted(f"    {member.outline}" for member in found.members)
+            definition = _define(module, name)
+            yield f"{module}.{definition.outline}"
+            yield from sorted(f"    {member.outline}" for member in definition.members)
 
 
 def _list_item(member: Definition) -> str:
@@ -182,7 +182,7 @@ def _find(module: str, name: str) -> tuple[ast.stmt, str]:
     """Return the statement that defines a name, following imports, and its docstring."""
     node, doc = _module_names(module)[name]
     if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("lichen"):
-        (original,) = (each.name for each in node.names if (each.asname or each.name) == name)
+        (original,) = (alias.name for alias in node.names if (alias.asname or alias.name) == name)
         return _find(node.module or "", original)
     return node, doc
 
@@ -196,24 +196,26 @@ def _module_names(module: str) -> dict[str, tuple[ast.stmt, str]]:
 
 def _names_in(body: list[ast.stmt]) -> dict[str, tuple[ast.stmt, str]]:
     """Return the statement and the docstring of each name that a block defines."""
-    found: dict[str, tuple[ast.stmt, str]] = {}
+    definitions: dict[str, tuple[ast.stmt, str]] = {}
     for node, following in zip(body, [*body[1:], None], strict=False):
         match node:
             case ast.If():
-                found |= _names_in(node.body) | _names_in(node.orelse)
+                definitions |= _names_in(node.body) | _names_in(node.orelse)
             case ast.ImportFrom():
-                found |= {each.asname or each.name: (node, "") for each in node.names}
+                definitions |= {alias.asname or alias.name: (node, "") for alias in node.names}
             case ast.ClassDef() | ast.FunctionDef() | ast.AsyncFunctionDef():
-                if not any(ast.unparse(each).endswith(".setter") for each in node.decorator_list):
-                    found[node.name] = node, ast.get_docstring(node) or ""
+                if not any(
+                    ast.unparse(decorator).endswith(".setter") for decorator in node.decorator_list
+                ):
+                    definitions[node.name] = node, ast.get_docstring(node) or ""
             case (
                 ast.Assign(targets=[target])
                 | ast.AnnAssign(target=target)
                 | ast.TypeAlias(name=target)
             ):
                 text = getattr(following, "value", None) if type(following) is ast.Expr else None
-                found[ast.unparse(target)] = node, getattr(text, "value", "")
-    return found
+                definitions[ast.unparse(target)] = node, getattr(text, "value", "")
+    return definitions
 
 
 def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
@@ -226,19 +228,19 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
         names = _names_in(_find(base.__module__, owner)[0].body)
         if "__init__" in names:
             parameters = names["__init__"][0].args
-            for name, (each, text) in _names_in(names["__init__"][0].body).items():
+            for name, (statement, text) in _names_in(names["__init__"][0].body).items():
                 if name.startswith("self."):
                     attribute = name.removeprefix("self.")
-                    given = {arg.arg: arg.annotation for arg in parameters.args}
-                    annotation = getattr(each, "annotation", given.get(attribute))
+                    annotations = {arg.arg: arg.annotation for arg in parameters.args}
+                    annotation = getattr(statement, "annotation", annotations.get(attribute))
                     names.setdefault(attribute, (ast.AnnAssign(None, annotation, None, 0), text))
-        for name, (each, text) in names.items():
+        for name, (statement, text) in names.items():
             is_hidden = f"{owner}.{name}" in RELEASED or name in INTERNAL.get(owner, "").split()
             if name.startswith("_") or not name.isidentifier() or is_hidden:
                 continue
-            is_method = isinstance(each, Function)
+            is_method = isinstance(statement, Function)
             members[name] = (
-                _function(each, text, owner) if is_method else _variable(name, each, text)
+                _function(statement, text, owner) if is_method else _variable(name, statement, text)
             )
     signature = outline = node.name
     if node.name in CONSTRUCTED:
@@ -247,9 +249,9 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
         else:
             fields = inspect.signature(cls).parameters.values()
             typed = plain = ", ".join(
-                each.name + ("" if each.default is each.empty else "=...")
-                for each in fields
-                if each.name in members
+                field.name + ("" if field.default is field.empty else "=...")
+                for field in fields
+                if field.name in members
             )
         signature = f"{node.name}({typed})"
         outline = f"{node.name}({plain})"
@@ -258,7 +260,7 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
 
 def _function(node: Function, doc: str, owner: str = "") -> Definition:
     returned = _annotation(node.returns)
-    decorators = {ast.unparse(each).rpartition(".")[2] for each in node.decorator_list}
+    decorators = {ast.unparse(decorator).rpartition(".")[2] for decorator in node.decorator_list}
     if decorators & {"property", "cached_property"}:
         return Definition(node.name, f"{node.name}: {returned}", node.name, doc)
     path = f"{owner}.{node.name}".lstrip(".")
@@ -273,21 +275,21 @@ def _function(node: Function, doc: str, owner: str = "") -> Definition:
 
 def _parameters(arguments: ast.arguments, path: str, is_method: bool) -> tuple[str, str]:
     """Return the parameters of a function with types and defaults, and without them."""
-    shown = copy.deepcopy(arguments)
+    public = copy.deepcopy(arguments)
     if is_method:
-        del (shown.posonlyargs or shown.args)[0]
-    for number, each in reversed(list(enumerate(shown.kwonlyargs))):
-        if f"{path}({each.arg}=)" in RELEASED:
-            del shown.kwonlyargs[number], shown.kw_defaults[number]
-    parameters = [each for each in ast.walk(shown) if isinstance(each, ast.arg)]
-    for each in parameters:
-        each.annotation = each.annotation and ast.Name(_annotation(each.annotation))
-    typed = re.sub(r"(: [^=]+?)=", r"\1 = ", ast.unparse(shown))
-    for each in parameters:
-        each.annotation = None
-    shown.defaults = [ast.Constant(...) for _default in shown.defaults]
-    shown.kw_defaults = [default and ast.Constant(...) for default in shown.kw_defaults]
-    return typed, ast.unparse(shown)
+        del (public.posonlyargs or public.args)[0]
+    for number, parameter in reversed(list(enumerate(public.kwonlyargs))):
+        if f"{path}({parameter.arg}=)" in RELEASED:
+            del public.kwonlyargs[number], public.kw_defaults[number]
+    parameters = [node for node in ast.walk(public) if isinstance(node, ast.arg)]
+    for parameter in parameters:
+        parameter.annotation = parameter.annotation and ast.Name(_annotation(parameter.annotation))
+    typed = re.sub(r"(: [^=]+?)=", r"\1 = ", ast.unparse(public))
+    for parameter in parameters:
+        parameter.annotation = None
+    public.defaults = [ast.Constant(...) for _default in public.defaults]
+    public.kw_defaults = [default and ast.Constant(...) for default in public.kw_defaults]
+    return typed, ast.unparse(public)
 
 
 def _variable(name: str, node: ast.stmt, doc: str) -> Definition:
@@ -295,7 +297,7 @@ def _variable(name: str, node: ast.stmt, doc: str) -> Definition:
     signature = name
     if (annotation := _annotation(getattr(node, "annotation", None))) not in {"", "Final"}:
         signature += f": {annotation}"
-    if node.value and not any(isinstance(each, ast.Call) for each in ast.walk(node.value)):
+    if node.value and not any(isinstance(child, ast.Call) for child in ast.walk(node.value)):
         signature += f" = {ast.unparse(node.value)}"
     return Definition(name, signature, name, doc)
 

@@ -187,8 +187,8 @@ class Writer(SignedFeed):
 
     def write(self, content: Any = None, /, **members: Any) -> Any:
         """Write a message; return its id."""
-        said = members if content is None else content
-        return self.add(said, 1.7e12 + 1000 * len(self.messages)).key
+        payload = members if content is None else content
+        return self.add(payload, 1.7e12 + 1000 * len(self.messages)).key
 
     def unsent(self) -> list[Any]:
         """Return the messages written since the last call."""
@@ -227,13 +227,13 @@ class Site:
     async def receive(self, *writers: Writer) -> None:
         """Ingest the authors' new messages, and wait until they are in the views."""
         await self.receive_unfolded(*writers)
-        names = [each.name for each in self.service.store.views.progress()]  # private ones too
+        names = [view.name for view in self.service.store.views.progress()]  # private ones too
         await asyncio.wrap_future(self.service.store.wait_folded(*names))
 
     async def receive_unfolded(self, *writers: Writer, verifies_all: bool = True) -> None:
         """Ingest the authors' new messages; without ``verifies_all`` they stay unaudited."""
         fresh = [message for writer in writers for message in writer.unsent()]
-        raw = [RawMessage(each.author, each.sequence, each.data) for each in fresh]
+        raw = [RawMessage(message.author, message.sequence, message.data) for message in fresh]
         for start in range(0, len(raw), 500):
             batch = raw[start : start + 500]
             future = self.service.store.ingest(batch, verifies_all=verifies_all)

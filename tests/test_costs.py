@@ -95,9 +95,9 @@ def counting() -> Iterator[Counts]:
         threading.setprofile(None)
 
 
-def excess(found: Mapping[str, float], budget: Mapping[str, float]) -> dict[str, float]:
-    assert all(found[name] > 0 for name in budget), "something is not counted"
-    return {name: round(found[name], 2) for name in budget if found[name] > budget[name] * ROOM}
+def excess(costs: Mapping[str, float], budget: Mapping[str, float]) -> dict[str, float]:
+    assert all(costs[name] > 0 for name in budget), "something is not counted"
+    return {name: round(costs[name], 2) for name in budget if costs[name] > budget[name] * ROOM}
 
 
 @pytest.fixture(scope="module")
@@ -135,7 +135,7 @@ def test_pages(
     writer: Any,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    found: dict[str, Counter[str]] = {}
+    costs: dict[str, Counter[str]] = {}
 
     async def measure(site: Any, path: str, news: Any = None) -> Counter[str]:
         """Return the lowest counts of a few requests, since timers run meanwhile."""
@@ -164,15 +164,15 @@ def test_pages(
             "a thread": f"/thread/{segment_of(root)}",
         }
         for name in list(PAGES)[1:]:
-            found[name] = await measure(site, paths.get(name, name), anna)
-        found["home again"] = await measure(site, "/")
+            costs[name] = await measure(site, paths.get(name, name), anna)
+        costs["home again"] = await measure(site, "/")
 
     opening = Readers._open
     monkeypatch.setattr(Readers, "_open", lambda readers: counts.watch(opening(readers)))
     with counting() as counts:
         visit(scene)
-    over = {name: excess(found[name], budget) for name, budget in PAGES.items()}
-    assert {name: each for name, each in over.items() if each} == {}
+    over = {name: excess(costs[name], budget) for name, budget in PAGES.items()}
+    assert {name: overrun for name, overrun in over.items() if overrun} == {}
 
 
 def test_a_query_is_compiled_once() -> None:
@@ -186,7 +186,7 @@ def test_a_query_is_compiled_once() -> None:
 
 def wal_bytes(directory: Path) -> int:
     """Return the bytes written to the databases, as long as no checkpoint was due."""
-    return sum(each.stat().st_size for each in directory.glob("*-wal"))
+    return sum(file.stat().st_size for file in directory.glob("*-wal"))
 
 
 def sealed(content: dict[str, str], author: Any, group: Any) -> str:
@@ -201,7 +201,7 @@ def test_bytes_written(
     visit: Callable[[Any], None], writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deferral, "READING_S", 0)
-    found = {}
+    written = {}
     anna = writer(1)
 
     # The clock is stepped below, which must not be taken for a stall.
@@ -216,7 +216,7 @@ def test_bytes_written(
             before = wal_bytes(store.directory)
             anna.write(content())
             await site.receive_unfolded(anna)
-            while any(each.behind for each in store.views.progress()):  # noqa: ASYNC110 (no event)
+            while any(view.behind for view in store.views.progress()):  # noqa: ASYNC110 (no event)
                 await asyncio.sleep(0.002)
             await site.service.candidates.scan()
             for _ in range(3):
@@ -230,12 +230,12 @@ def test_bytes_written(
         (joined,) = site.service.groups.memberships.joined().values()
         post = {"type": "post", "text": "The ferns are up", "channel": "garden"}
         async with run_app_work(site.service):
-            found["post"] = await measure(site, lambda: post)
-            found["chat"] = await measure(site, lambda: sealed(post, anna, joined.group))
+            written["post"] = await measure(site, lambda: post)
+            written["chat"] = await measure(site, lambda: sealed(post, anna, joined.group))
         assert (await site.call("social.search", {"query": "ferns is:private"}))["count"] == 7
 
     visit(scene)
-    assert excess(found, WRITTEN) == {}
+    assert excess(written, WRITTEN) == {}
 
 
 @contextmanager
@@ -260,12 +260,12 @@ def count_modules(names: list[str]) -> dict[str, int]:
 def test_modules_of_commands(tmp_path: Path) -> None:
     over = {}
     with running_peer(tmp_path):
-        for words, budget in COMMANDS.items():
-            command = [*LISTING_MODULES, *words.split(), "--home", str(tmp_path)]
+        for command_line, budget in COMMANDS.items():
+            command = [*LISTING_MODULES, *command_line.split(), "--home", str(tmp_path)]
             names = subprocess.check_output(command, text=True).splitlines()[-1].split()
-            assert not {*names} & {*PEER}, words
-            over[words] = excess(count_modules(names), budget)
-    assert over == {words: {} for words in COMMANDS}
+            assert not {*names} & {*PEER}, command_line
+            over[command_line] = excess(count_modules(names), budget)
+    assert over == {command_line: {} for command_line in COMMANDS}
 
 
 @pytest.mark.unix("stops the peer with a signal")

@@ -60,11 +60,11 @@ def test_the_order_is_that_of_the_contracts() -> None:
 
 
 def test_no_string_names_a_module_above_it() -> None:
-    found = set()
+    upward_references = set()
     for file in [*SOURCE.rglob("*.py"), *SOURCE.rglob("*.pyi")]:
         module = ".".join(file.relative_to(SOURCE).with_suffix("").parts)
         pattern = IN_STUB if file.suffix == ".pyi" else NAMED
         for target in pattern.findall(file.read_text("utf-8")):
             if is_upward(module, target):
-                found.add((module, target.partition(".")[0]))
-    assert found == ALLOWED
+                upward_references.add((module, target.partition(".")[0]))
+    assert upward_references == ALLOWED

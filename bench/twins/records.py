@@ -28,7 +28,9 @@ class Record(msgspec.Struct):
 
     def add(self, event: Event, now: float) -> None:
         if isinstance(event, Ingested):
-            self.stored += [(now, each.feed, each.first, each.last) for each in event.progress]
+            self.stored += [
+                (now, progress.feed, progress.first, progress.last) for progress in event.progress
+            ]
         elif isinstance(event, FromPeer) and isinstance(event.event, ItemsReceived):
             count = sum(item.startswith(b'{"previous"') for item in event.event.items)
             self.copies.append((now, count))

@@ -83,9 +83,9 @@ class Relay:
             if self._is_cut:
                 return
             await asyncio.get_running_loop().sock_connect(server, (HOST, self._target))
-            ways = zip((client, server), (server, client), self._uplinks, strict=True)
+            directions = zip((client, server), (server, client), self._uplinks, strict=True)
             async with asyncio.TaskGroup() as group:
-                for sender, receiver, uplink in ways:
+                for sender, receiver, uplink in directions:
                     line: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
                     group.create_task(self._take(sender, uplink, line))
                     group.create_task(_deliver(line, receiver))
@@ -114,9 +114,9 @@ async def _deliver(line: asyncio.Queue[tuple[float, bytes]], receiver: socket.so
 
 
 def _make_socket() -> socket.socket:
-    made = socket.socket()
-    made.setblocking(False)
-    made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, WINDOW_BYTES)
-    made.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, SEGMENT_BYTES)
-    made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    return made
+    stream = socket.socket()
+    stream.setblocking(False)
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, WINDOW_BYTES)
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, SEGMENT_BYTES)
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return stream

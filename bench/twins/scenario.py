@@ -82,7 +82,7 @@ def archive(*, is_sealed: bool) -> tuple[RawMessage, ...]:
         for _ in range(ARCHIVE_MESSAGES):
             author.publish({"type": "post", "text": "x" * author.rng.between(20, 600)})
         messages += [world.feed_format.parse(data) for data in author.log.feeds[author.id]]
-    return tuple(each for each in messages if isinstance(each, RawMessage))
+    return tuple(message for message in messages if isinstance(message, RawMessage))
 
 
 class Scenario:

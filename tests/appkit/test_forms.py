@@ -60,6 +60,6 @@ def test_an_accepted_form_leads_on() -> None:
 @pytest.mark.parametrize("wrong", [{"day_count": "many"}, {"act": "sell"}])
 def test_a_refused_form_is_shown_with_its_input(wrong: dict[str, str]) -> None:
     form = {"act": "lend", "thing": "saw"} | wrong
-    shown = asyncio.run(FORM.function(sending(**form)))
-    assert isinstance(shown, Shown)
-    assert (shown.status, shown.data["typed"], shown.data["fault"].slug) == (400, form, "usage")
+    page = asyncio.run(FORM.function(sending(**form)))
+    assert isinstance(page, Shown)
+    assert (page.status, page.data["typed"], page.data["fault"].slug) == (400, form, "usage")

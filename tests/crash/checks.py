@@ -30,10 +30,10 @@ class LostError(AssertionError):
     """A durability guarantee was broken, or the data on disk is wrong."""
 
 
-def claim(is_so: bool, words: object) -> None:
+def claim(is_so: bool, complaint: object) -> None:
     """Raise ``LostError`` unless a condition holds."""
     if not is_so:
-        raise LostError(words)
+        raise LostError(complaint)
 
 
 class Expected:
@@ -69,9 +69,9 @@ def fold_all(views: Sequence[View], rows: Sequence[FoldRow]) -> Rows:
             db.execute(view.schema)
             kinds = getattr(view, "types", None)
             view.fold(db, [row for row in rows if kinds is None or row.type in kinds])
-        found = rows_of(db)
+        tables = rows_of(db)
     db.close()
-    return found
+    return tables
 
 
 def rows_of(db: apsw.Connection) -> Rows:
@@ -111,25 +111,25 @@ def check_image(directory: Path, memory: Memory, expected: Expected, identity: I
 
 
 def _check_notices(notices: Sequence[str]) -> None:
-    bad = [words for words in notices if "disagrees with the log" not in words]
+    bad = [notice for notice in notices if "disagrees with the log" not in notice]
     claim(not bad, bad)
 
 
 def check_files(directory: Path) -> None:
     for path in directory.glob("*.db"):
         db = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
-        found = db.execute("PRAGMA integrity_check(3)").fetchall()
+        report = db.execute("PRAGMA integrity_check(3)").fetchall()
         db.close()
-        claim(found == [("ok",)], f"{path.name}: {found}")
+        claim(report == [("ok",)], f"{path.name}: {report}")
 
 
 def _check_log(store: Store, memory: Memory, expected: Expected) -> None:
-    found = store.log.since(0, 10**6)
-    is_known = any(found == log[: len(found)] for log in expected.logs)
+    messages = store.log.since(0, 10**6)
+    is_known = any(messages == log[: len(messages)] for log in expected.logs)
     claim(is_known, "the log is not the beginning of what it was")
-    claim(store.log.last_no >= max((s.received_no for s in found), default=0), "the last number")
-    check_chains(found, store)
-    check_audit(found, store)
+    claim(store.log.last_no >= max((s.received_no for s in messages), default=0), "the last number")
+    check_chains(messages, store)
+    check_audit(messages, store)
     for sequence, key in memory.own.items():
         _check_own(store, sequence, key)
 
@@ -139,10 +139,10 @@ def _check_own(store: Store, sequence: int, key: MsgId) -> None:
     claim(held is not None and held.sequence == sequence, f"own message {sequence} is lost")
 
 
-def check_chains(found: Sequence[Stored], store: Store) -> None:
+def check_chains(messages: Sequence[Stored], store: Store) -> None:
     """Each feed is a chain without gaps, each key that of its text, and the clock says so."""
     states: dict[FeedId, FeedState] = {}
-    for stored in found:
+    for stored in messages:
         state = states.get(stored.feed)
         claim(stored.sequence == (1 if state is None else state.sequence + 1), "a gap in a feed")
         states[stored.feed] = FeedState(stored.sequence, stored.key)
@@ -150,10 +150,10 @@ def check_chains(found: Sequence[Stored], store: Store) -> None:
     claim(clock == dict(store.log.clock()), "the clock is not that of the messages")
 
 
-def check_audit(found: Sequence[Stored], store: Store) -> None:
+def check_audit(messages: Sequence[Stored], store: Store) -> None:
     """Audited messages are authentic; unaudited ones may have lowered letters."""
     written = {message.key: message.data for person in everybody() for message in person.messages}
-    for stored in found:
+    for stored in messages:
         text = written.get(stored.key)
         if text is None or text == stored.data:
             continue
@@ -169,11 +169,14 @@ def _check_states(store: Store, memory: Memory, identity: Identity) -> None:
     claim(is_guarded in memory.states["guarded"], f"the guard: {is_guarded}")
     is_clean = store.local.begin_run()
     claim(is_clean in memory.states["clean"], f"the end of the run: {is_clean}")
-    for peer, told in memory.told.items():
-        lost = {feed for feed, last in told.items() if store.log.received(feed) < last}
-        kept = store.local.load_clock(peer)
-        claim(is_clean or not kept, "an old clock is used after an unclean end")
-        claim(not (kept and lost), "a peer that was told of lost messages is met with its clock")
+    for peer, sent_clock in memory.told.items():
+        lost = {feed for feed, last in sent_clock.items() if store.log.received(feed) < last}
+        saved_clock = store.local.load_clock(peer)
+        claim(is_clean or not saved_clock, "an old clock is used after an unclean end")
+        claim(
+            not (saved_clock and lost),
+            "a peer that was told of lost messages is met with its clock",
+        )
 
 
 def _check_notes(store: Store, memory: Memory) -> None:
@@ -193,7 +196,7 @@ def _noted(store: Store) -> int:
 
 
 def _drafted(store: Store) -> set[int]:
-    return {int(place.removeprefix("draft ")) for place in store.local.drafts.all()}
+    return {int(draft_key.removeprefix("draft ")) for draft_key in store.local.drafts.all()}
 
 
 def _check_blobs(store: Store, memory: Memory) -> None:
@@ -219,13 +222,13 @@ def _check_views(store: Store, directory: Path, expected: Expected) -> None:
 
 def _check_tables(file: Path, rows: Rows) -> None:
     db = apsw.Connection(str(file), flags=apsw.SQLITE_OPEN_READONLY)
-    found = rows_of(db)
+    tables = rows_of(db)
     faults = db.execute("SELECT * FROM view_faults").fetchall()
     db.close()
     claim(not faults, faults)
-    claim(found.keys() == rows.keys(), "other tables than a rebuild makes")
+    claim(tables.keys() == rows.keys(), "other tables than a rebuild makes")
     for name in rows.keys() - {KEYS_USED}:
-        claim(found[name] == rows[name], f"table {name} is not what a rebuild makes of the log")
+        claim(tables[name] == rows[name], f"table {name} is not what a rebuild makes of the log")
 
 
 def _check_future(store: Store, identity: Identity) -> None:

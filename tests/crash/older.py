@@ -32,20 +32,22 @@ def make_older(directory: Path, rng: Random) -> bool:
 
 def _has_unaudited(path: Path) -> bool:
     db = apsw.Connection(str(path))
-    found = "unaudited" in _tables(db) and db.execute("SELECT count(*) FROM unaudited").get
+    unaudited_count = (
+        "unaudited" in _tables(db) and db.execute("SELECT count(*) FROM unaudited").get
+    )
     db.close()
-    return bool(found)
+    return bool(unaudited_count)
 
 
 def _make_older(path: Path, schema: Schema, version: int) -> None:
     if not path.exists():
         return
     newer = apsw.Connection(str(path))
-    found = newer.pragma("user_version")
+    current_version = newer.pragma("user_version")
     page_bytes = newer.pragma("page_size")
     newer.pragma("wal_checkpoint(truncate)")
     newer.close()
-    if found <= version:
+    if current_version <= version:
         return
     scratch = path.with_suffix(".older")
     scratch.unlink(missing_ok=True)

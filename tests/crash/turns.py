@@ -76,7 +76,7 @@ class AuditByTurns(Auditor):
 
     def check_some(self, pieces: int = 10**6) -> None:
         """Check some pieces of feeds, or all that waits, and write down what was found."""
-        for piece in [each for job in self._jobs() for each in job][:pieces]:
+        for piece in [job_piece for job in self._jobs() for job_piece in job][:pieces]:
             self._settle(self._check([piece]))
         self._write()
 

@@ -36,15 +36,17 @@ def test_it_is_labelled_and_lively_stays_on_loopback_and_leaves_nothing(tmp_path
         ) as demo,
     ):
         try:
-            told = json.loads(demo.stdout.readline())
-            assert told["origin"].endswith(f":{port}")
-            assert read_binding(Path(told["directory"])).network_key != network_key_default()
+            started = json.loads(demo.stdout.readline())
+            assert started["origin"].endswith(f":{port}")
+            assert read_binding(Path(started["directory"])).network_key != network_key_default()
             sockets = psutil.Process(demo.pid).net_connections()
-            assert {each.laddr.ip for each in sockets} == {"127.0.0.1"}
+            assert {connection.laddr.ip for connection in sockets} == {"127.0.0.1"}
             # The peers, the relays of their links, and one web app.
-            assert sum(each.status == psutil.CONN_LISTEN for each in sockets) == 8 + 9 + 1
-            with httpx.Client(base_url=told["origin"], trust_env=False, timeout=60) as browser:
-                for path in ("/", told["url"], "/", "/settings", "/nowhere"):
+            assert (
+                sum(connection.status == psutil.CONN_LISTEN for connection in sockets) == 8 + 9 + 1
+            )
+            with httpx.Client(base_url=started["origin"], trust_env=False, timeout=60) as browser:
+                for path in ("/", started["url"], "/", "/settings", "/nowhere"):
                     assert "This is a demo." in browser.get(path).text, path
                 spend_the_first_minute(browser)
                 post_round_a_cut(browser)

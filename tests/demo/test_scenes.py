@@ -166,7 +166,11 @@ async def see_a_tunnel(tour: Tour) -> None:
     address = tunnel_address(peers["Usnea"].feed, peers["Xanthoria"].feed)
     peers.jobs.start(peers.act(VISITOR, Connect(address)))
     await peers.changes.until(lambda: pair in peers.links.connections())
-    (line,) = (it for it in (await take_snapshot(tour, tour.scenes[0])).lines if it.pair == pair)
+    (line,) = (
+        candidate
+        for candidate in (await take_snapshot(tour, tour.scenes[0])).lines
+        if candidate.pair == pair
+    )
     assert line.through == "Usnea"
     curve = WIDE.stroke(line, is_on_route=False).curve
     heights = [*map(float, curve[1:].replace("C", " ").split())][1::2]

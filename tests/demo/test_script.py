@@ -48,8 +48,8 @@ def has(reader: Service, author: Service, text: str) -> bool:
     feed = author.keyring.id
     messages = (peer.log.at(feed, at + 1) for at in range(peer.log.received(feed)))
     return any(
-        text in str(opened.content if (opened := peer.private.get(each.key)) else each.data)
-        for each in messages
+        text in str(opened.content if (opened := peer.private.get(message.key)) else message.data)
+        for message in messages
     )
 
 
@@ -155,7 +155,7 @@ async def talk(tour: Tour) -> None:
     await client.call("private.write", {"people": [peers["Lobaria"].feed], "text": "hello"})
     await hear("Lobaria", "scripted answer")
     await asyncio.wrap_future(visitor.store.wait_folded("market_offers"))
-    (ladder,) = [each async for each in client.source("market.nearby", {"words": "ladder"})]
+    (ladder,) = [listing async for listing in client.source("market.nearby", {"words": "ladder"})]
     await client.call("market.accept", {"offer": ladder["id"]})
     await hear("Usnea", "market/handover")
     await client.call("groups.write", {"group": script.STREET, "text": "hello"})
@@ -173,9 +173,9 @@ async def take_part_in_circles(visitor: Service) -> None:
                     return result
             await grown.wait()
 
-    asked = await api.Ask("proposal", "A rest", circle=script.STREET).call(client)
-    await see(api.GetPoll(asked.id), lambda poll: poll.options[0].total == 4)
+    proposal = await api.Ask("proposal", "A rest", circle=script.STREET).call(client)
+    await see(api.GetPoll(proposal.id), lambda poll: poll.options[0].total == 4)
     wider = await see(api.GetCircle(script.WIDER_CIRCLE), lambda circle: circle.seats)
-    assert {each.name for each in wider.seats} == {"The meadow", "The wood"}
+    assert {seat.name for seat in wider.seats} == {"The meadow", "The wood"}
     await api.Join("The wood").call(client)
     await see(api.GetCircle("The wood"), lambda circle: circle.role == "member")

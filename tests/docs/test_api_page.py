@@ -55,7 +55,9 @@ def read(name: str) -> str:
 
 
 def test_every_method_has_a_description() -> None:
-    methods = {name: each for name, each in methods_of(load_apps()).items() if name not in IMITATED}
+    methods = {
+        name: method for name, method in methods_of(load_apps()).items() if name not in IMITATED
+    }
     assert [name for name, method in methods.items() if not description_of(method)] == []
 
 

@@ -35,7 +35,7 @@ def anchors_of(path: Path) -> set[str]:
     """Return the anchors that git hosts give to the headings."""
     tokens = tokens_of(path)
     titles = (
-        tokens[no + 1].content for no, each in enumerate(tokens) if each.type == "heading_open"
+        tokens[no + 1].content for no, token in enumerate(tokens) if token.type == "heading_open"
     )
     return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
 
@@ -92,7 +92,7 @@ def test_generated_pages_are_up_to_date() -> None:
     "page", ["docs/explanation/ideas.md", "ARCHITECTURE.md", "CONTRIBUTING.md"]
 )
 def test_the_source_files_that_a_page_names_exist(page: str) -> None:
-    named = re.findall(r"`(\w+/[\w/]+\.py)`", (ROOT / page).read_text("utf-8"))
+    paths = re.findall(r"`(\w+/[\w/]+\.py)`", (ROOT / page).read_text("utf-8"))
     bases = (ROOT, ROOT / "src" / "lichen")
-    assert named
-    assert [path for path in named if not any((base / path).exists() for base in bases)] == []
+    assert paths
+    assert [path for path in paths if not any((base / path).exists() for base in bases)] == []

@@ -67,10 +67,10 @@ json_texts = st.recursive(
 )
 
 
-def outcome(way: object, data: bytes) -> tuple[bytes, bytes] | None:
-    assert callable(way)
+def outcome(canonicalizer: object, data: bytes) -> tuple[bytes, bytes] | None:
+    assert callable(canonicalizer)
     try:
-        text: CanonicalText = way(data)
+        text: CanonicalText = canonicalizer(data)
     except JsonError:
         return None
     return text.compact, text.indented
@@ -84,8 +84,8 @@ def test_the_text_is_the_one_v8_writes(vectors: Vectors) -> None:
             assert outcome(canonicalize, data) is None, case["name"]
             continue
         expected = case["ok"]
-        for way in (canonicalize, canonicalize_exactly):
-            indented = way(data).indented
+        for canonicalizer in (canonicalize, canonicalize_exactly):
+            indented = canonicalizer(data).indented
             assert indented.decode() == expected["pretty"], case["name"]
             assert indented.hex() == expected["pretty_utf8_hex"], case["name"]
             units, digest = measure(indented)

@@ -50,7 +50,7 @@ def test_only_a_public_or_group_message_without_after_founds_a_circle(log: State
         log.write(ANA, {"type": "poll-close"}),
         log.write(ANA, {"type": "circle"}, readers=f"{ANA} {BEN}"),
     ]
-    assert [read_circle(each.key, log.statements) for each in others] == [None] * 3
+    assert [read_circle(statement.key, log.statements) for statement in others] == [None] * 3
     assert read_circle(STREET, log.statements) is None
     assert log.circle(log.write(ANA, {"type": "circle"}, readers=GROUP).key).group == GROUP
 
@@ -128,7 +128,7 @@ def test_members_of_the_wrong_type_are_ignored(log: StatementLog) -> None:
     before = log.circle(key).minutes[-1].state
     log.enter(key, ANA, name=5, add=CY, remove=[[BEN]], steward=[BEN], seats=[BEN], quorum=True)
     log.enter(key, ANA, add=["@x", None], quorum=101, **{"pass": ["majority"]})
-    assert [each.state for each in log.circle(key).minutes[2:]] == [before, before]
+    assert [entry.state for entry in log.circle(key).minutes[2:]] == [before, before]
 
 
 def test_the_state_at_an_entry_stays(log: StatementLog) -> None:
@@ -242,8 +242,8 @@ def test_a_later_admission_does_not_change_an_earlier_state(log: StatementLog) -
     log.enter(key, ANA, add=[EVE])
     circle = log.circle(key)
     people = ANA, BEN, CY, DEE, EVE
-    found = [[e for e in people if e in entry.state.members] for entry in circle.minutes[-4:]]
-    assert found == [[ANA, BEN], [ANA, BEN, CY], [ANA, CY, DEE], [ANA, CY, DEE, EVE]]
+    members = [[e for e in people if e in entry.state.members] for entry in circle.minutes[-4:]]
+    assert members == [[ANA, BEN], [ANA, BEN, CY], [ANA, CY, DEE], [ANA, CY, DEE, EVE]]
     assert circle.feeds == (ANA, CY, DEE, EVE, BEN)
 
 
@@ -255,7 +255,7 @@ def calls_to_read(admissions: int) -> int:
         last = log.enter(key, ANA, last, add=[feed])
     with cProfile.Profile() as profile:
         assert len(log.circle(key).members) == admissions + 1
-    return sum(each.callcount for each in profile.getstats())
+    return sum(entry.callcount for entry in profile.getstats())
 
 
 def test_reading_the_minutes_costs_the_same_for_each_admission() -> None:

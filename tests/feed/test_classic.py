@@ -88,8 +88,8 @@ def test_recorded_feeds_hold_and_are_made_again_alike(vectors: Vectors) -> None:
             assert isinstance(message, Message), (case["name"], message)
             assert message.key == recorded["key"]
             if data.index(b'"sequence"') < data.index(b'"author"'):
-                made = feed_format.sign(message.content, identity, state, message.timestamp)
-                assert made == message
+                signed = feed_format.sign(message.content, identity, state, message.timestamp)
+                assert signed == message
                 made_again += 1
             state = FeedState(message.sequence, message.key)
     assert made_again > 10
@@ -495,9 +495,9 @@ def test_the_fast_path_and_the_exact_path_agree(
 
 def holds_constant(content: bytes) -> bool:
     """Return whether a content has NaN or Infinity outside of a string."""
-    found: list[str] = []
-    json.loads(content, parse_constant=found.append)
-    return bool(found)
+    constants: list[str] = []
+    json.loads(content, parse_constant=constants.append)
+    return bool(constants)
 
 
 def read_as_any_peer_would(data: bytes) -> RawMessage | Rejected:
@@ -510,12 +510,12 @@ def read_as_any_peer_would(data: bytes) -> RawMessage | Rejected:
 @given(st.data())
 def test_a_changed_message_is_never_accepted_nor_raises(draw: st.DataObject) -> None:
     data = write(content={"type": "post", "text": "héllo", "n": [1, 2.5, {"0": None}]})
-    place = draw.draw(st.integers(0, len(data) - 1))
+    start = draw.draw(st.integers(0, len(data) - 1))
     patch = draw.draw(
         st.binary(max_size=3) | st.sampled_from([b'"', b"\\u0000", b"1e", b"{", b"0"])
     )
-    end = draw.draw(st.integers(place, min(len(data), place + 3)))
-    changed = data[:place] + patch + data[end:]
+    end = draw.draw(st.integers(start, min(len(data), start + 3)))
+    changed = data[:start] + patch + data[end:]
     raw = read_as_any_peer_would(changed)
     if isinstance(raw, RawMessage):
         verdict = validate(changed)

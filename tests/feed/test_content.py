@@ -66,11 +66,11 @@ def test_an_escaped_type_is_read_as_any_peer_reads_it() -> None:
 
 
 def test_pubs_give_their_address_in_either_form() -> None:
-    place = NetAddress("pub.example.com", 8008, FRIEND)
+    address = NetAddress("pub.example.com", 8008, FRIEND)
     parts = {"host": "pub.example.com", "port": 8008, "key": FRIEND}
-    assert pub_address_of({"type": "pub", "address": parts}) == place
+    assert pub_address_of({"type": "pub", "address": parts}) == address
     text = f"net:pub.example.com:8008~shs:{FRIEND[1:45]}"
-    assert pub_address_of({"type": "pub", "address": text}) == place
+    assert pub_address_of({"type": "pub", "address": text}) == address
 
 
 @pytest.mark.parametrize(

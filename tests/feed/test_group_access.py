@@ -203,7 +203,7 @@ def test_a_silenced_answer_loses_its_texts(street: Street) -> None:
     assert left is not None
     assert left.is_silenced
     assert left.content == {"type": "position", "guest": "?", "details": {"choice": 1}}
-    assert [silenced(each.statement) for each in street.records[:3]] == [None] * 3
+    assert [silenced(record.statement) for record in street.records[:3]] == [None] * 3
 
 
 def test_a_secret_is_another_key_in_another_group() -> None:
@@ -226,7 +226,7 @@ def test_rules_give_the_same_visibilities_as_far_as_they_are_said_to_agree() -> 
     limits: list[Any] = [{}, {BEN: 3}, {BEN: inf}]
     people = frozenset[FeedId](), frozenset({BEN})
     kinds = [*product(("", "a", "b"), ("post", "position", "circle-member"))]
-    every = [Rules(*each) for each in product(ranges, limits, (0, inf), people, people)]
+    every = [Rules(*fields) for fields in product(ranges, limits, (0, inf), people, people)]
     judged = [
         (rules, [[rules.visibility(BEN, no, *kind) for kind in kinds] for no in range(1, 7)])
         for rules in every

@@ -174,9 +174,9 @@ def test_a_changed_signature_message_or_key_does_not_verify() -> None:
     assert verify_signature(ME.public, signature, b"hello")
     assert not verify_signature(ME.public, signature, b"hellp")
     assert not verify_signature(generate_identity(bytes(32)).public, signature, b"hello")
-    for place in (0, 31, 32, 63):
+    for index in (0, 31, 32, 63):
         changed = bytearray(signature)
-        changed[place] ^= 1
+        changed[index] ^= 1
         assert not verify_signature(ME.public, bytes(changed), b"hello")
 
 

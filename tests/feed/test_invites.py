@@ -110,13 +110,13 @@ def test_a_short_link_survives_messengers() -> None:
     texts += [f"{text[:at]}\r\n> {text[at:]} see you" for at in range(len(text))]
     texts += [text.upper(), text.replace("#", "%23"), text.replace("#", "?fbclid=a1#")]
     texts += [text.replace("#", "#\u200b"), f"_{text}_", f"{text.partition('#')[0]} or {text}"]
-    assert {parse_invite(each) for each in texts} == {SHORT}
+    assert {parse_invite(text) for text in texts} == {SHORT}
 
 
 def test_a_short_link_survives_damage_and_typing() -> None:
     origin = SHORT.website
     path = SHORT.text.removeprefix(SHORT.website)
-    assert {parse_invite(origin + each) for each in damaged(path)} == {SHORT}
+    assert {parse_invite(origin + variant) for variant in damaged(path)} == {SHORT}
     assert parse_invite(SHORT.text.replace(":8443", ".:8443").replace("#", "/%2523")) == SHORT
     link = ShortLink("https://room.example", "bliolib234567acdefghjkmnpq")
     typed = link.text.replace("example", "example:443").replace("bliolib", "8110118")
@@ -132,7 +132,7 @@ def test_a_short_link_survives_damage_and_typing() -> None:
 )
 def test_the_link_of_a_host_is_for_a_browser(link: str) -> None:
     texts = (f"https://ana.example{link}", f"Join at ANA.EXAMPLE{link.upper()}/.")
-    assert {parse_invite(each) for each in texts} == {Flaw.FOR_BROWSER}
+    assert {parse_invite(text) for text in texts} == {Flaw.FOR_BROWSER}
     assert parse_invite(f"{texts[0]} or {SHORT.text}") == SHORT
     assert parse_invite(f"{texts[0]} or {LINK}") == invites.WebLink(LINK)
 
@@ -151,7 +151,7 @@ def test_a_room_that_knows_the_secret_cannot_exchange_the_link() -> None:
         b64encode(crypto_secretbox_easy(text, bytes(24), key)).decode()
         for text in (b"ssb:any", b"ssb:other")
     )
-    assert [SHORT.unbox(each) for each in (true, forged, "é", "")] == ["ssb:any", "", "", ""]
+    assert [SHORT.unbox(boxed) for boxed in (true, forged, "é", "")] == ["ssb:any", "", "", ""]
 
 
 def test_a_code_is_not_sent_to_a_website_named_before_it() -> None:

@@ -33,7 +33,7 @@ def split(target: str) -> tuple[str, str]:
 
 @pytest.mark.parametrize("link", ["/short/me", "/sign-in/abc234def567", "/enter/_aB-cD-_"])
 def test_a_secret_in_the_path_is_repaired(link: str) -> None:
-    assert {repair_link(*split(each), SHAPES)[0] for each in damaged(link)} == {link}
+    assert {repair_link(*split(variant), SHAPES)[0] for variant in damaged(link)} == {link}
 
 
 @pytest.mark.parametrize(
@@ -51,9 +51,9 @@ def test_a_typed_secret_is_repaired(link: str) -> None:
 
 def test_a_secret_in_the_query_is_repaired() -> None:
     more = ("/JOIN?INVITE=ABC123", "/join?fbclid=1&amp;invite=abc123", "/join%3Finvite%3Dabc123")
-    for each in (*damaged("/join?invite=abc123"), *more):
-        path, query = repair_link(*split(each), SHAPES)
-        assert (path, parse_qs(query)["invite"]) == ("/join", ["abc123"]), each
+    for variant in (*damaged("/join?invite=abc123"), *more):
+        path, query = repair_link(*split(variant), SHAPES)
+        assert (path, parse_qs(query)["invite"]) == ("/join", ["abc123"]), variant
     assert repair_link("/join/", "invite=abc123.&to=me", SHAPES)[1] == "invite=abc123&to=me"
 
 
@@ -63,8 +63,12 @@ def test_a_secret_is_not_completed_from_a_tracking_parameter() -> None:
 
 @pytest.mark.parametrize("path", [f"/questions/{ID}", f"/circles/{ID}"])
 def test_a_shared_link_is_repaired(path: str) -> None:
-    assert {repair_shared(split(each)[0]) for each in damaged(path)} == {path}
-    assert [is_shared_in_part(each) for each in (path, path[:-1], f"{path[:25]}…")] == [0, 1, 1]
+    assert {repair_shared(split(variant)[0]) for variant in damaged(path)} == {path}
+    assert [is_shared_in_part(variant) for variant in (path, path[:-1], f"{path[:25]}…")] == [
+        0,
+        1,
+        1,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -85,7 +89,7 @@ def test_other_paths_keep_their_meaning(target: str) -> None:
 
 @pytest.mark.parametrize("path", ["/anna-b", "/alias/anna-b", "/ALIAS/ANNA-B"])
 def test_an_alias_is_found(path: str) -> None:
-    assert {find_alias(split(each)[0]) for each in damaged(path)} == {"anna-b"}
+    assert {find_alias(split(variant)[0]) for variant in damaged(path)} == {"anna-b"}
     assert find_alias(f"{path}.png") == find_alias(f"{path}/more") == ""
 
 

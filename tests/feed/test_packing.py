@@ -106,8 +106,8 @@ def test_messages_of_javascript_peers_are_restored(vectors: Vectors) -> None:
     """Half of the feeds are of networks with an HMAC key."""
     for feed in vectors("classic/feeds.json"):
         previous = None
-        for each in feed["messages"]:
-            message = FORMAT.chain_text(each["value_text"].encode())
+        for recorded in feed["messages"]:
+            message = FORMAT.chain_text(recorded["value_text"].encode())
             assert isinstance(message, ChainedMessage)
             restored(message, previous)
             previous = Previous(message.key, message.timestamp)

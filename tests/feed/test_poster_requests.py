@@ -15,7 +15,7 @@ from lichen.feed.statements import Statement
 from lichen.node.runtime.keyring import Keyring
 
 KEYS = [Keyring(generate_identity(bytes([n]) * 32), bytes(32)) for n in range(7)]
-ANA, BEN, CY, DEE, POSTER, *NEW = (each.id for each in KEYS)
+ANA, BEN, CY, DEE, POSTER, *NEW = (identity.id for identity in KEYS)
 IDS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(9)]
 TERMS = {"id": POSTER, "until": 1, "room": POSTER, "token": "t"}
 
@@ -24,9 +24,9 @@ def circle_with(*helpers: Any, **changes: Any) -> Any:
     root: Any = {"type": "circle", "add": [BEN, CY, DEE], "poster": TERMS}
     offer = {"type": "circle-member", "circle": IDS[0], "door": True}
     entry = {"type": "circle", "circle": IDS[0], "after": IDS[0], **changes}
-    said = [(ANA, root), (ANA, entry), *((each, offer) for each in helpers)]
+    messages = [(ANA, root), (ANA, entry), *((helper, offer) for helper in helpers)]
     return read_circle(
-        IDS[0], [Statement(IDS[n], by, n, c, "", n) for n, (by, c) in enumerate(said)]
+        IDS[0], [Statement(IDS[n], by, n, c, "", n) for n, (by, c) in enumerate(messages)]
     )
 
 

@@ -16,18 +16,18 @@ ME = generate_identity(b"\x07" * 32)
 
 def refusal(content: Any) -> str:
     """Return why a content is refused: by the check alone and when a message is made."""
-    with pytest.raises(ContentError) as told:
+    with pytest.raises(ContentError) as on_check:
         check_publishable(content)
-    with pytest.raises(ContentError) as made:
+    with pytest.raises(ContentError) as on_create:
         ClassicFormat().create(json.dumps(content).encode(), ME, None, 1.0)
-    assert str(made.value) == str(told.value)
-    return str(told.value)
+    assert str(on_create.value) == str(on_check.value)
+    return str(on_check.value)
 
 
 @pytest.mark.parametrize("recps", [[ME.id], ME.id, [], {}, True])
 def test_what_is_for_some_people_is_not_published_to_all(recps: Any) -> None:
-    words = refusal({"type": "post", "text": "between us", "recps": recps})
-    assert words == "it has “recps”, but would not be encrypted here"
+    reason = refusal({"type": "post", "text": "between us", "recps": recps})
+    assert reason == "it has “recps”, but would not be encrypted here"
 
 
 @pytest.mark.parametrize("recps", [None, "", False])

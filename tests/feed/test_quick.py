@@ -57,13 +57,13 @@ def write(rng: random.Random) -> bytes:
     text += rng.choice(CONTENTS) + rng.choice([*TAILS, *TAILS[:1] * 12])
     for _ in range(rng.choice((0, 1, 1, 1, 2, 3))):
         places = [n + rng.randrange(2) for n, mark in enumerate(text) if mark in '{}[]",:\\']
-        place = rng.choice(places) if places and rng.random() < 0.8 else rng.randrange(len(text))
-        end = place + rng.choice((0, 0, 0, 1, 2, 5))
-        text = text[:place] + rng.choice(PATCHES) + text[end:]
+        start = rng.choice(places) if places and rng.random() < 0.8 else rng.randrange(len(text))
+        end = start + rng.choice((0, 0, 0, 1, 2, 5))
+        text = text[:start] + rng.choice(PATCHES) + text[end:]
     data = text.encode("utf-8", "surrogatepass")
     if rng.random() < 0.05:
-        place = rng.randrange(len(data))
-        data = data[:place] + rng.randbytes(rng.randrange(3)) + data[place + rng.randrange(2) :]
+        start = rng.randrange(len(data))
+        data = data[:start] + rng.randbytes(rng.randrange(3)) + data[start + rng.randrange(2) :]
     return data
 
 

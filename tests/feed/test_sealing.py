@@ -46,7 +46,7 @@ def test_everybody_named_and_the_author_can_open_it(recps: Any, named: Any) -> N
 
 
 def test_seven_people_can_read_a_message_and_no_eight() -> None:
-    people = [each.id for each in OTHERS]
+    people = [identity.id for identity in OTHERS]
     seal({"type": "post", "recps": people[:6]})
     seal({"type": "post", "recps": [*people[:6], ME.id]})
     with pytest.raises(ContentError, match="7 people at most"):
@@ -76,8 +76,8 @@ def test_a_refusal_quotes_nothing() -> None:
 def test_length_of_a_draft_is_known_without_random_bytes() -> None:
     content = {"type": "post", "text": "long " * 100, "recps": [OTHERS[0].id]}
     drafted = seal(content, bytes(SEAL_BYTES))
-    made = ClassicFormat().create(seal(content), ME, None, 1.6e12)
-    assert draft_units(drafted, 1) == draft_units(made.content, 1)
+    message = ClassicFormat().create(seal(content), ME, None, 1.6e12)
+    assert draft_units(drafted, 1) == draft_units(message.content, 1)
 
 
 def test_a_letter_is_for_one_place_in_a_feed() -> None:

@@ -17,7 +17,7 @@ MESSAGES: list[dict[str, Any]] = [
     {"key": f"%{number}", "value": {"text": "a } b", "list": [{"x": number}]}}
     for number in range(4)
 ]
-PRINTED = "".join(f"{json.dumps(each, indent=2)}\n\n" for each in MESSAGES)
+PRINTED = "".join(f"{json.dumps(message, indent=2)}\n\n" for message in MESSAGES)
 
 
 @settings(deadline=None)
@@ -34,7 +34,7 @@ def test_objects_are_found_in_any_layout_and_any_pieces(
     if between == "list":
         text = json.dumps(objects, indent=indent, ensure_ascii=False)
     else:
-        text = between.join(json.dumps(each, indent=indent) for each in objects)
+        text = between.join(json.dumps(json_object, indent=indent) for json_object in objects)
     data = text.replace("\n", line_end).encode()
     whole = cut_values(data)
     assert [json.loads(line) for line in whole.lines] == objects
@@ -86,9 +86,9 @@ def test_what_stands_between_objects_is_not_ignored() -> None:
 def test_no_more_is_kept_than_the_longest_line() -> None:
     cutter = ValueCutter()
     piece = b'"' + b"x" * 100_000 + b'",'
-    found = [len(line) for _ in range(50) for line in cutter.cut(b'{"a":[' + piece).lines]
-    assert found, "it is refused long before the end"
-    assert max(found) == LINE_BYTES_MAX + 1
+    lengths = [len(line) for _ in range(50) for line in cutter.cut(b'{"a":[' + piece).lines]
+    assert lengths, "it is refused long before the end"
+    assert max(lengths) == LINE_BYTES_MAX + 1
     assert len(cutter._rest) <= LINE_BYTES_MAX
     cut = cutter.cut(b'\n{"b":1}\n', is_last=True)
     assert cut.lines == [b'{"b":1}']

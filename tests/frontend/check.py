@@ -127,9 +127,9 @@ def read_exceptions(root: Path, file: str) -> list[list[str]]:
 def apply_exceptions(root: Path, file: str, problems: Mapping[str, list[str]]) -> Iterator[str]:
     """Yield the problems of files that a list does not name, and its entries that are obsolete."""
     listed = [name for (name,) in read_exceptions(root, file)]
-    for name, found in problems.items():
+    for name, file_problems in problems.items():
         if name not in listed:
-            yield from found
+            yield from file_problems
     for name in listed:
         if not problems.get(name):
             reason = "passes" if name in problems else "does not exist"
@@ -138,7 +138,7 @@ def apply_exceptions(root: Path, file: str, problems: Mapping[str, list[str]]) -
 
 def syntax_problems(sources: Sequence[Source]) -> Iterator[str]:
     """Yield the errors with which a browser would refuse a script. There are no exceptions."""
-    for error in run_node("parser.js", [each for each in sources if each.kind != "style"]):
+    for error in run_node("parser.js", [source for source in sources if source.kind != "style"]):
         yield f"{error['name']}: does not load: {error['text']}"
 
 
@@ -148,8 +148,10 @@ def lint_problems(root: Path, sources: Sequence[Source]) -> Iterator[str]:
     of_prettier = {}
     for source, result in zip(sources, run_node("linter.js", sources), strict=True):
         name = source.name
-        yield from (f"{name}:{each['line']}: {each['text']}" for each in result["tooNew"])
-        of_eslint[name] = [f"{name}:{each['line']}: {each['text']}" for each in result["messages"]]
+        yield from (f"{name}:{problem['line']}: {problem['text']}" for problem in result["tooNew"])
+        of_eslint[name] = [
+            f"{name}:{problem['line']}: {problem['text']}" for problem in result["messages"]
+        ]
         is_formatted = result["formatted"] == source.text
         of_prettier[name] = [] if is_formatted else [f"{name}: not formatted; run make format"]
     yield from apply_exceptions(root, "eslint.txt", of_eslint)
@@ -204,7 +206,7 @@ def format_files(root: Path) -> None:
     """Format the scripts and styles that are not listed as exceptions."""
     listed = {name for (name,) in read_exceptions(root, "prettier.txt")}
     files = read_files(root, ".js", ".mjs", ".css")
-    sources = [each for each in find_sources(files, {}) if each.name not in listed]
+    sources = [source for source in find_sources(files, {}) if source.name not in listed]
     for result in run_node("linter.js", sources):
         if result["formatted"] not in {None, files[result["name"]]}:
             (root / result["name"]).write_text(result["formatted"], "utf-8")

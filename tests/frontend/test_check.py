@@ -138,7 +138,9 @@ def test_what_the_oldest_browsers_lack_needs_a_fallback(tmp_path: Path) -> None:
         for text in (*TOO_NEW[kind], *WITH_FALLBACK[kind])
     ]
     problems = CHECK["lint_problems"](tmp_path, sources)
-    refused = {each.split(":1: ")[0] for each in problems if re.search("missing in|Parsing", each)}
+    refused = {
+        problem.split(":1: ")[0] for problem in problems if re.search("missing in|Parsing", problem)
+    }
     assert refused == {text for texts in TOO_NEW.values() for text in texts}
 
 
@@ -208,8 +210,8 @@ def test_imports_are_resolved_where_the_files_are_served(tmp_path: Path) -> None
 )
 def test_a_listed_template_only_gets_better(text: str | None, problem: str, tmp_path: Path) -> None:
     write_project(tmp_path, {f"{LISTS}/long_lines.txt": "old.html 2\n"})
-    found = [*CHECK["template_problems"](tmp_path, {"old.html": text} if text else {})]
-    assert [problem in each for each in found] == ([True] if problem else [])
+    problems = [*CHECK["template_problems"](tmp_path, {"old.html": text} if text else {})]
+    assert [problem in line for line in problems] == ([True] if problem else [])
 
 
 @pytest.mark.needs("js-lint")
@@ -230,5 +232,5 @@ def test_missing_tools_are_named_and_fail_only_in_ci(
 
 
 def test_make_lint_runs_the_check() -> None:
-    said = subprocess.check_output(["make", "--dry-run", "lint"], cwd=CHECK["PROJECT"], text=True)
-    assert "tests/frontend/check.py" in said
+    output = subprocess.check_output(["make", "--dry-run", "lint"], cwd=CHECK["PROJECT"], text=True)
+    assert "tests/frontend/check.py" in output

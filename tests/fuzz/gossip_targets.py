@@ -35,7 +35,7 @@ PICTURE = b"a picture"
 BLOB = MemoryBlobs().add(PICTURE)
 LACKING = MemoryBlobs().add(b"another one")
 ADDRESSES = [
-    *(f"{place}:8008~shs:{lab_feed_id(1)[1:45]}" for place in ("net:11.0.0.1", "net:2a00::1")),
+    *(f"{host}:8008~shs:{lab_feed_id(1)[1:45]}" for host in ("net:11.0.0.1", "net:2a00::1")),
     f"onion:{'a' * 56}.onion:8008~shs:{lab_feed_id(1)[1:45]}",
     tunnel_address(lab_feed_id(2), lab_feed_id(1)),
 ]
@@ -66,8 +66,8 @@ def parse(data: bytes) -> None:
     """Bytes as every form of blob calls."""
     wants = parse_wants(data)
     assert wants is None or all(wants.values())
-    asked = parse_ids(data)
-    assert isinstance(asked, str) or asked[1] or len(asked[0]) == 1
+    parsed = parse_ids(data)
+    assert isinstance(parsed, str) or parsed[1] or len(parsed[0]) == 1
     for is_slice in (False, True):
         request = parse_request(data, is_slice=is_slice)
         if not isinstance(request, str):
@@ -105,17 +105,17 @@ def _connect() -> tuple[Node, list[OpenCall]]:
     contacts = (Contact(own, peer, 1, 1), Contact(peer, own, 1, 1))
     node.handle(events.Started(contacts, (), hops_max=1, is_guarded=False), 1.0)
     node.handle(events.BlobWanted(LACKING), 1.0)
-    found = node.handle(events.Connected(CONNECTION, peer, True, "lab:1", {}), 1.0)
-    return node, _opened(found)
+    node_effects = node.handle(events.Connected(CONNECTION, peer, True, "lab:1", {}), 1.0)
+    return node, _opened(node_effects)
 
 
 def _handle(node: Node, event: object) -> list[OpenCall]:
-    found = node.handle(events.FromPeer(CONNECTION, event), 2.0)  # type: ignore[arg-type]
-    return _opened(found)
+    node_effects = node.handle(events.FromPeer(CONNECTION, event), 2.0)  # type: ignore[arg-type]
+    return _opened(node_effects)
 
 
-def _opened(found: list[effects.Effect]) -> list[OpenCall]:
-    sent = [each.command for each in found if isinstance(each, effects.Send)]
+def _opened(node_effects: list[effects.Effect]) -> list[OpenCall]:
+    sent = [effect.command for effect in node_effects if isinstance(effect, effects.Send)]
     return [command for command in sent if isinstance(command, OpenCall)]
 
 

@@ -30,7 +30,7 @@ def parse_texts(data: bytes) -> None:
     urls = [upnp.parse_location(start + data) for start in starts]
     control = SERVICE + b"<controlURL>"
     for text in (data, control + data, b"<URLBase>" + data + control + b"/a"):
-        urls += [each.url for each in upnp.parse_services(text, upnp.Url(80, "/"))]
+        urls += [service.url for service in upnp.parse_services(text, upnp.Url(80, "/"))]
     for url in filter(None, urls):
         assert 0 < url.port < 1 << 16
         h11.Request(method="GET", target=url.target, headers=[("Host", ROUTER)])

@@ -22,9 +22,9 @@ def damaged(draw: st.DrawFn) -> bytes:
     """Draw a valid input mutated in a few places, or random bytes."""
     data = draw(st.sampled_from(BOXES["SEEDS"]) | st.binary(max_size=300))
     for _ in range(draw(st.integers(0, 3))):
-        place = draw(st.integers(0, len(data)))
-        end = draw(st.integers(place, min(len(data), place + 4)))
-        data = data[:place] + draw(st.binary(max_size=4)) + data[end:]
+        start = draw(st.integers(0, len(data)))
+        end = draw(st.integers(start, min(len(data), start + 4)))
+        data = data[:start] + draw(st.binary(max_size=4)) + data[end:]
     return data
 
 

@@ -89,18 +89,18 @@ def valid_messages(kind: str) -> list[Statement]:
 
 def add_changes(log: StatementLog, poll: content.Poll) -> None:
     """Add a second poll, which is corrected, replaced, and left to the steward by its asker."""
-    asked = poll.statement.content | {"count": None}
-    old = content.parse_poll(log.write(BEN, asked))
+    question = poll.statement.content | {"count": None}
+    old = content.parse_poll(log.write(BEN, question))
     change = log.write(BEN, content.encode_change(old, "g", "h", 2 * START_MS)).key
     log.write(CY, content.encode_answer(old, content.Vote((0,)), saw=change))
     log.write(BEN, content.encode_omission(old, [(CY, 1)]))
     log.write(BEN, content.encode_withdrawal(old))
-    log.write(BEN, asked | {"replaces": old.key})
+    log.write(BEN, question | {"replaces": old.key})
     log.statements[-1] = group_access.silenced(log.statements[-1])
     log.answer(content.parse_poll(log.statements[-1]), CY, 0)
     log.enter(poll.circle, ANA, remove=[BEN], until={BEN: 5})
     log.write(ANA, content.encode_withdrawal(old))
-    log.close(content.parse_poll(log.write(ANA, asked | {"replaces": old.key, "saw": change})))
+    log.close(content.parse_poll(log.write(ANA, question | {"replaces": old.key, "saw": change})))
 
 
 def valid_key_messages() -> list[Statement]:
@@ -130,9 +130,9 @@ def places_in(value: Any) -> Iterator[tuple[Any, Any]]:
 
 
 def read_all(statements: list[Statement]) -> None:
-    for each in statements:
-        circles.subjects_of(each)
-        content.subjects_of(each)
+    for statement in statements:
+        circles.subjects_of(statement)
+        content.subjects_of(statement)
     circle = circles.read_circle(statements[0].key, statements)
     assert circle.steward in circle.members
     assert {*circle.seats, *circle.leavers()} <= {*circle.members} <= {*circle.feeds}
@@ -144,9 +144,9 @@ def read_all(statements: list[Statement]) -> None:
     notices._is_approved(circle, SimpleNamespace(digest="i", edit=None))
     read = cache(partial(content.read_poll_messages, statements=statements))
     tallies: dict[str, rules.Tally | None] = {}
-    for each in statements:
-        if each.type == content.POLL and each.key not in tallies and read(each.key):
-            tallies |= versions.tallies(read(each.key), circle, read)
+    for statement in statements:
+        if statement.type == content.POLL and statement.key not in tallies and read(statement.key):
+            tallies |= versions.tallies(read(statement.key), circle, read)
     for tally in filter(None, tallies.values()):
         read_tally(tally)
     if not tallies:
@@ -158,8 +158,8 @@ def read_tally(tally: rules.Tally) -> None:
     assert len(tally.count.totals) == len(tally.latest.totals) == poll.width
     assert tally.verdict is None or {*tally.verdict.choices} <= {*range(len(poll.options))}
     assert {len(poll.starts), len(poll.ends)} <= {0, len(poll.options)}
-    for each in tally.latest.answers:
-        corrections.earlier_text(tally, each)
+    for answer in tally.latest.answers:
+        corrections.earlier_text(tally, answer)
     rota.next_shift(tally, ANA, START_MS)
     if poll.kind == Kind.PLEDGE:
         pledges.need_of(tally)
@@ -169,11 +169,11 @@ def read_tally(tally: rules.Tally) -> None:
 
 def read_keys(statements: list[Statement]) -> None:
     records = [Statement(STREET, ANA, 1, {"type": group_access.INIT}, GROUP)]
-    for each in statements:
-        later_keys.parse_keys(each.content)
-        group_access.silenced(each)
-        if reduced := group_access.record_content(each.content, GROUP):
-            records.append(replace(each, content=reduced))
+    for statement in statements:
+        later_keys.parse_keys(statement.content)
+        group_access.silenced(statement)
+        if reduced := group_access.record_content(statement.content, GROUP):
+            records.append(replace(statement, content=reduced))
     access = group_access.read_access(map(group_access.Record, records))
     assert access.circle.steward in access.members()
     assert access.rules.limit_of(access.circle.steward) > len(statements)
@@ -181,8 +181,10 @@ def read_keys(statements: list[Statement]) -> None:
 
 
 def copied(statements: list[Statement]) -> tuple[list[Statement], list[tuple[Any, Any]]]:
-    copies = [replace(each, content=copy.deepcopy(each.content)) for each in statements]
-    return copies, [place for each in copies for place in places_in(each.content)]
+    copies = [
+        replace(statement, content=copy.deepcopy(statement.content)) for statement in statements
+    ]
+    return copies, [place for statement in copies for place in places_in(statement.content)]
 
 
 @pytest.mark.parametrize("kind", [*map(str, Kind), KEYS])

@@ -24,9 +24,9 @@ def damaged(draw: st.DrawFn) -> bytes:
     """Draw a valid text mutated in a few places, or random bytes."""
     data = draw(st.sampled_from(GOSSIP["SEEDS"]) | st.binary(max_size=64))
     for _ in range(draw(st.integers(0, 3))):
-        place = draw(st.integers(0, len(data)))
-        end = draw(st.integers(place, min(len(data), place + 4)))
-        data = data[:place] + draw(st.binary(max_size=4)) + data[end:]
+        start = draw(st.integers(0, len(data)))
+        end = draw(st.integers(start, min(len(data), start + 4)))
+        data = data[:start] + draw(st.binary(max_size=4)) + data[end:]
     return data
 
 
@@ -44,12 +44,12 @@ def mistyped(value: object) -> Iterator[object]:
         for name, member in value.items():
             yield from (value | {name: odd} for odd in mistyped(member))
     elif isinstance(value, list):
-        for place, member in enumerate(value):
-            yield from ([*value[:place], odd, *value[place + 1 :]] for odd in mistyped(member))
+        for index, member in enumerate(value):
+            yield from ([*value[:index], odd, *value[index + 1 :]] for odd in mistyped(member))
 
 
 @pytest.mark.parametrize("target", GOSSIP["TARGETS"], ids=lambda target: target.__name__)
 def test_no_wrong_type_raises(target: Callable[[bytes], None]) -> None:
     for arguments in GOSSIP["ARGUMENTS"]:
-        for each in mistyped(arguments):
-            target(json.dumps(each).encode())
+        for variant in mistyped(arguments):
+            target(json.dumps(variant).encode())

@@ -27,14 +27,18 @@ VALUES = st.recursive(
 @given(st.lists(st.binary(min_size=1, max_size=40) | VALUES.map(orjson.dumps), max_size=4))
 def test_any_items_and_arguments(texts: list[bytes]) -> None:
     node = Node(IDS[0], MemoryLog(IDS[0]), random.Random(1), parse_message)
-    follows = tuple(Contact(one, other, 1, 1) for one in IDS for other in IDS if one != other)
+    follows = tuple(Contact(feed, other, 1, 1) for feed in IDS for other in IDS if feed != other)
     node.handle(events.Started(follows, (), 1, is_guarded=False), 0)
     node.handle(events.IntroducingChanged(is_on=True), 0)
     for number in (1, 2):
         connection = events.ConnectionId(number)
         out = node.handle(events.Connected(connection, IDS[number], False, "lab:1", {}), 0)
-        sent = [each.command for each in out if isinstance(each, effects.Send)]
-        (offer,) = [each.call for each in sent if type(each) is OpenCall and each.name == INTRODUCE]
+        sent = [effect.command for effect in out if isinstance(effect, effects.Send)]
+        (offer,) = [
+            command.call
+            for command in sent
+            if type(command) is OpenCall and command.name == INTRODUCE
+        ]
         node.handle(
             events.FromPeer(connection, CallReceived(-1, INTRODUCE, b"[]", CallKind.DUPLEX)), 0
         )

@@ -23,8 +23,8 @@ def spoilt(draw: st.DrawFn) -> bytes:
     piece = st.sampled_from(WEB["SEEDS"]) | st.binary(max_size=12)
     data = b"".join(draw(st.lists(piece, max_size=4)))
     for _ in range(draw(st.integers(0, 3))):
-        place = draw(st.integers(0, len(data)))
-        data = data[:place] + draw(st.binary(max_size=4)) + data[place + draw(st.integers(0, 3)) :]
+        start = draw(st.integers(0, len(data)))
+        data = data[:start] + draw(st.binary(max_size=4)) + data[start + draw(st.integers(0, 3)) :]
     return data
 
 

@@ -130,8 +130,8 @@ def parse_announcements(data: bytes) -> None:
     text = b'{"address":"%s"}' % data
     for inner in (data, text):
         boxed = crypto_secretbox_easy(inner, NETWORK_KEY[:24], NETWORK_KEY)
-        found = parse_signed(boxed + b"s" * 64, NETWORK_KEY)
-        assert found is None or not found.is_verified
+        announcement = parse_signed(boxed + b"s" * 64, NETWORK_KEY)
+        assert announcement is None or not announcement.is_verified
 
 
 def _client() -> Connection:

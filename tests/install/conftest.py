@@ -21,5 +21,5 @@ def computer(request: pytest.FixtureRequest, tmp_path: Path) -> Computer:
 
 @pytest.fixture
 def street(computer: Computer) -> Iterator[Street]:
-    with Street(computer) as made:
-        yield made
+    with Street(computer) as installed_street:
+        yield installed_street

@@ -39,7 +39,7 @@ class Computer:
         }
         self._environment = {
             **os.environ,
-            **{name: str(folder / place) for name, place in places.items()},
+            **{name: str(folder / subfolder) for name, subfolder in places.items()},
             "UV_PYTHON": sys.executable,
             "PIPX_DEFAULT_PYTHON": sys.executable,
             "PIPX_DEFAULT_BACKEND": "pip",
@@ -70,8 +70,8 @@ class Computer:
         return [json.loads(line) for line in self.lichen(*arguments, "--json").stdout.splitlines()]
 
     def warnings(self, *arguments: str) -> list[str]:
-        told = self.lichen(*arguments, "--json").stderr.splitlines()
-        return [json.loads(line)["warning"] for line in told]
+        lines = self.lichen(*arguments, "--json").stderr.splitlines()
+        return [json.loads(line)["warning"] for line in lines]
 
     @contextmanager
     def peer(self, *flags: str) -> Iterator[Any]:

@@ -24,11 +24,11 @@ DOMAIN = "street.example"
 
 def until(find: Callable[[], Any]) -> Any:
     deadline_s = time.monotonic() + WAIT_S_MAX
-    while not (found := find()):
+    while not (outcome := find()):
         if time.monotonic() > deadline_s:
             raise TimeoutError
         time.sleep(0.2)
-    return found
+    return outcome
 
 
 class Loopback(httpx.HTTPTransport):
@@ -113,7 +113,9 @@ class Street(ExitStack):
 
     def admit(self, name: str) -> None:
         (request,) = until(
-            lambda: [each for each in self.run("poster requests lane") if each["name"] == name]
+            lambda: [
+                request for request in self.run("poster requests lane") if request["name"] == name
+            ]
         )
         self.run(f"poster admit lane {request['code']} --share-history")
 

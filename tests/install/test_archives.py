@@ -68,7 +68,7 @@ def test_the_metadata_is_valid_and_the_same_in_both() -> None:
     metadata = Metadata.from_email(text, validate=True)
     assert (str(metadata.version), metadata.license_expression) == (__version__, "Apache-2.0")
     # The name on PyPI belongs to another project, so no extra may ask for it.
-    assert "lichen" not in {each.name for each in metadata.requires_dist or ()}
+    assert "lichen" not in {requirement.name for requirement in metadata.requires_dist or ()}
 
 
 def test_the_changelog_and_the_manual_name_this_version() -> None:

@@ -73,8 +73,8 @@ def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, re
     with computer.peer(*flags) as own:
 
         def run(line: str, text: str = "") -> str:
-            words = ({"TEXT": text, "ID": own}.get(word, word) for word in line.split())
-            return computer.lichen(*words).stdout
+            arguments = ({"TEXT": text, "ID": own}.get(word, word) for word in line.split())
+            return computer.lichen(*arguments).stdout
 
         for no, (write, _read) in enumerate(steps):
             run(write, f"Before{no}")

@@ -56,12 +56,12 @@ def test_a_private_picture_is_opened_by_the_other_peer(
     # Theirs, as ssb-blob-files writes it: the hash of the file is the key.
     key = text(hashlib.sha256(plain).digest())
     boxed = ask("boxBlob", data=text(plain), key=key)
-    theirs = f"{blob_id_from_bytes(hashlib.sha256(boxed).digest())}?unbox={key}.boxs"
-    assert other.add_blob(boxed) == theirs.partition("?")[0]
+    their_link = f"{blob_id_from_bytes(hashlib.sha256(boxed).digest())}?unbox={key}.boxs"
+    assert other.add_blob(boxed) == their_link.partition("?")[0]
     content = {
         "type": "post",
-        "text": f"![a meadow]({theirs})",
-        "mentions": [{"link": theirs, "name": "meadow.png", "type": "image/png"}],
+        "text": f"![a meadow]({their_link})",
+        "mentions": [{"link": their_link, "name": "meadow.png", "type": "image/png"}],
         "recps": [lichen.feed, other.feed],
     }
     other.call("publishPrivate", content)
@@ -72,7 +72,7 @@ def test_a_private_picture_is_opened_by_the_other_peer(
         wait_until(lambda: "a meadow" in browser.get(origin + path).text)
         wait_until(lambda: 'alt="a meadow"' in browser.get(origin + path).text)
         got = browser.get(
-            f"{origin}/blob/{segment_of(theirs[:52])}", params={"unbox": f"{key}.boxs"}
+            f"{origin}/blob/{segment_of(their_link[:52])}", params={"unbox": f"{key}.boxs"}
         )
         assert got.content == plain
         assert got.headers["content-type"] == "image/png"
@@ -81,14 +81,16 @@ def test_a_private_picture_is_opened_by_the_other_peer(
     # Ours, with a random key.
     file = tmp_path / "meadow.png"
     file.write_bytes(plain)
-    made = lichen.call("blobs.attach", {"path": str(file), "private": True, "description": "b"})
-    post = {"type": "post", "text": made["markdown"]}
+    attachment = lichen.call(
+        "blobs.attach", {"path": str(file), "private": True, "description": "b"}
+    )
+    post = {"type": "post", "text": attachment["markdown"]}
     sent = lichen.call("private.publish", post, [other.feed])
-    blob, _, unbox = made["link"].partition("?unbox=")
+    blob, _, unbox = attachment["link"].partition("?unbox=")
     lichen.push_blob(blob)
     other.wait_for({lichen.feed: 2}, SYNC_S_MAX)
     opened: dict[str, Any] = other.call("open", sent["key"])
-    assert opened["value"]["content"]["text"] == f"![b]({made['link']})"
+    assert opened["value"]["content"]["text"] == f"![b]({attachment['link']})"
     other.want_blob(blob)
     wait_until(lambda: other.has_blob(blob), SYNC_S_MAX)
     seen = ask("unboxBlob", data=text(other.blob(blob)), key=unbox.removesuffix(".boxs"))

@@ -32,11 +32,11 @@ def test_pictures_are_fetched_both_ways(make_peer: MakePeer, kind: str, dialler:
     other = make_peer(kind)
     befriend(lichen, other)
     first, second = (lichen, other) if dialler == "lichen dials" else (other, lichen)
-    theirs = other.add_blob(PICTURE)
-    assert theirs == blob_of(PICTURE)
+    their_blob = other.add_blob(PICTURE)
+    assert their_blob == blob_of(PICTURE)
     first.connect(second.address)
     wait_for_connection(lichen, other)
-    fetch(lichen, theirs, PICTURE)
+    fetch(lichen, their_blob, PICTURE)
     ours = lichen.add_blob(PICTURE[1:])
     assert ours == blob_of(PICTURE[1:])
     fetch(other, ours, PICTURE[1:])
@@ -103,10 +103,10 @@ def test_pushed_pictures_are_fetched_unasked(make_peer: MakePeer, kind: str) -> 
     lichen.wait_for({other.feed: 1}, SYNC_S_MAX)
     ours = lichen.add_blob(PICTURE)
     wait_until(lambda: other.has_blob(ours), SYNC_S_MAX)
-    theirs = other.add_blob(SMALL)
-    other.push_blob(theirs)
-    wait_until(lambda: lichen.has_blob(theirs), SYNC_S_MAX)
-    assert lichen.blob(theirs) == SMALL
+    their_blob = other.add_blob(SMALL)
+    other.push_blob(their_blob)
+    wait_until(lambda: lichen.has_blob(their_blob), SYNC_S_MAX)
+    assert lichen.blob(their_blob) == SMALL
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -159,5 +159,5 @@ def test_every_answer_is_that_of_a_javascript_peer(make_peer: MakePeer, kind: st
         except PeerError as error:
             return ("error", str(error).splitlines()[0])
 
-    ours = [answer(lichen, *asked) for asked in ASKED]
-    assert ours == [answer(other, *asked) for asked in ASKED]
+    ours = [answer(lichen, *request) for request in ASKED]
+    assert ours == [answer(other, *request) for request in ASKED]

@@ -43,7 +43,7 @@ RunNode = Callable[..., list[bytes]]
 Ask = Callable[[list[dict[str, Any]]], list[Any]]
 
 PEOPLE = [generate_identity(bytes([number]) * 32) for number in range(9)]
-KEYS = [curve_keys(each) for each in PEOPLE]
+KEYS = [curve_keys(person) for person in PEOPLE]
 PLAIN = '{"type":"post","text":"é€😀"}'.encode()
 BEFORE = msg_id_from_bytes(b"m" * 32)
 GROUP = Group(GroupId("%" + BEFORE[1:45] + ".cloaked"), b"g" * 32, BEFORE)
@@ -73,7 +73,7 @@ def test_first_kind_both_ways(ask: Ask) -> None:
     tasks = []
     counts = [*range(1, 8)] * 3
     for count in counts:
-        recps = [each.id for each in PEOPLE[:count]]
+        recps = [person.id for person in PEOPLE[:count]]
         data = box1(
             PLAIN, recps,
             nonce=rng.randbytes(24), one_time_secret=rng.randbytes(32), body_key=rng.randbytes(32),
@@ -89,8 +89,10 @@ def test_first_kind_both_ways(ask: Ask) -> None:
     for turn, count in enumerate(counts):
         *opened, boxed = answers[10 * turn : 10 * turn + 10]
         assert opened == [text(PLAIN)] * count + [None] * (9 - count)
-        ours = [unbox1(b64decode(boxed), each) for each in KEYS]
-        assert [each and each.plain for each in ours] == [PLAIN] * count + [None] * (9 - count)
+        ours = [unbox1(b64decode(boxed), keys) for keys in KEYS]
+        assert [unboxed and unboxed.plain for unboxed in ours] == [PLAIN] * count + [None] * (
+            9 - count
+        )
 
 
 def test_second_kind_both_ways(ask: Ask) -> None:
@@ -114,13 +116,19 @@ def test_second_kind_both_ways(ask: Ask) -> None:
             ([GROUP.id, you.id], [GROUP.recipient, direct]),
         ):
             data = box2(PLAIN, me.id, previous, recipients, message_key=b"k" * 32)
-            place = {"format": "box2", "author": me.id, "previous": previous}
+            envelope_fields = {"format": "box2", "author": me.id, "previous": previous}
             tasks += [
-                {"task": "unbox", "seed": seed(number), "data": text(data), **place}
+                {"task": "unbox", "seed": seed(number), "data": text(data), **envelope_fields}
                 for number in range(4)
             ]
             tasks.append(
-                {"task": "box", "seed": seed(0), "plain": text(PLAIN), "recps": recps, **place}
+                {
+                    "task": "box",
+                    "seed": seed(0),
+                    "plain": text(PLAIN),
+                    "recps": recps,
+                    **envelope_fields,
+                }
             )
     answers = ask(setup + tasks)[len(setup) :]
     for number in range(0, len(tasks), 5):
@@ -144,13 +152,13 @@ def test_keys_between_feeds(ask: Ask) -> None:
     pairs = [[generate_identity(rng.randbytes(32)) for _ in range(2)] for _ in range(300)]
     answers = ask(
         [
-            {"task": "directKey", "seed": text(one.secret[:32]), "other": other.id}
-            for one, other in pairs
+            {"task": "directKey", "seed": text(person.secret[:32]), "other": other.id}
+            for person, other in pairs
         ]
     )
     second_orders = 0
-    for (one, other), answer in zip(pairs, answers, strict=True):
-        keys = direct_recipients(curve_keys(one), other.id)
+    for (person, other), answer in zip(pairs, answers, strict=True):
+        keys = direct_recipients(curve_keys(person), other.id)
         assert text(keys[0].key) == answer
         second_orders += len(keys) - 1
     # Some pairs must sort differently as bytes, or the test would miss that pitfall.
@@ -163,7 +171,7 @@ def test_contents_of_groups_are_valid_and_name_the_group(ask: Ask) -> None:
     init = ClassicFormat().create(encode_boxed(Boxed(BoxKind.BOX2, data)), PEOPLE[0], None, 1.0)
     group = identify_group(init, key.key)
     assert group is not None
-    feeds = [each.id for each in PEOPLE]
+    feeds = [person.id for person in PEOPLE]
     contents = [
         encode_group_init(),
         encode_add_member(group, feeds, Tips([])),
@@ -171,7 +179,7 @@ def test_contents_of_groups_are_valid_and_name_the_group(ask: Ask) -> None:
         encode_exclude_member(group, feeds, Tips([BEFORE])),
     ]
     value = json.loads(init.data)
-    tasks = [{"task": "validate", "content": json.loads(each)} for each in contents]
+    tasks = [{"task": "validate", "content": json.loads(content)} for content in contents]
     tasks.append(
         {"task": "groupId", "init": {"key": init.key, "value": value}, "key": text(key.key)}
     )
@@ -216,10 +224,10 @@ def test_blobs_both_ways(ask: Ask) -> None:
             for data, (_, key) in zip(blobs, files, strict=True)
         ]
     )
-    assert answers[: len(files)] == [text(each) for each in boxed]
+    assert answers[: len(files)] == [text(boxed_file) for boxed_file in boxed]
     assert answers[len(files) :] == [text(data) for data, _ in files]
-    for (data, key), theirs in zip(files, answers, strict=False):
-        assert unbox_blob(b64decode(theirs), key) == data
+    for (data, key), their_box in zip(files, answers, strict=False):
+        assert unbox_blob(b64decode(their_box), key) == data
 
 
 def feed_of(bfe: str) -> FeedId:
@@ -239,35 +247,39 @@ def test_the_vectors_of_the_envelope_specification(modern_modules: Path) -> None
         case = json.loads((modern_modules / "envelope-spec" / "vectors" / name).read_text())
         return case["input"], case["output"]
 
-    given, expected = load("box1.json")
-    place = feed_of(given["feed_id"]), message_of(given["prev_msg_id"])
+    inputs, expected = load("box1.json")
+    feed_position = feed_of(inputs["feed_id"]), message_of(inputs["prev_msg_id"])
     data = box2(
-        b64decode(given["plain_text"]), *place, [recipient_of(each) for each in given["recp_keys"]],
-        message_key=b64decode(given["msg_key"]),
-    )  # fmt: skip
+        b64decode(inputs["plain_text"]),
+        *feed_position,
+        [recipient_of(recipient_key) for recipient_key in inputs["recp_keys"]],
+        message_key=b64decode(inputs["msg_key"]),
+    )
     assert text(data) == expected["ciphertext"]
 
-    given, expected = load("slot1.json")
-    place = feed_of(given["feed_id"]), message_of(given["prev_msg_id"])
-    message_key = b64decode(given["msg_key"])
-    data = box2(b"x", *place, [recipient_of(given["recipient"])], message_key=message_key)
+    inputs, expected = load("slot1.json")
+    feed_position = feed_of(inputs["feed_id"]), message_of(inputs["prev_msg_id"])
+    message_key = b64decode(inputs["msg_key"])
+    data = box2(b"x", *feed_position, [recipient_of(inputs["recipient"])], message_key=message_key)
     assert text(data[32:64]) == expected["key_slot"]
 
-    given, expected = load("unbox1.json")
-    place = feed_of(given["feed_id"]), message_of(given["prev_msg_id"])
-    opened = unbox2(b64decode(given["ciphertext"]), *place, [recipient_of(given["recipient"])])
+    inputs, expected = load("unbox1.json")
+    feed_position = feed_of(inputs["feed_id"]), message_of(inputs["prev_msg_id"])
+    opened = unbox2(
+        b64decode(inputs["ciphertext"]), *feed_position, [recipient_of(inputs["recipient"])]
+    )
     assert opened is not None
     assert text(opened.plain) == expected["plain_text"]
 
-    given, expected = load("cloaked_id1.json")
-    cloaked = cloak(message_of(given["public_msg_id"]), b64decode(given["read_key"]))
+    inputs, expected = load("cloaked_id1.json")
+    cloaked = cloak(message_of(inputs["public_msg_id"]), b64decode(inputs["read_key"]))
     assert text(cloaked) == expected["cloaked_msg_id"]
 
 
 @pytest.mark.parametrize("name", ["unbox1.classic.json", "unbox2.classic.json"])
 def test_the_vectors_of_the_group_specification(modern_modules: Path, name: str) -> None:
     case = json.loads((modern_modules / "private-group-spec" / "vectors" / name).read_text())
-    keys = [recipient_of(each) for each in case["input"]["trial_keys"]]
+    keys = [recipient_of(trial_key) for trial_key in case["input"]["trial_keys"]]
     for message, expected in zip(case["input"]["msgs"], case["output"]["msgsContent"], strict=True):
         value = message["value"]
         boxed = parse_boxed(json.dumps(value["content"]).encode())
@@ -282,10 +294,10 @@ def test_the_vectors_of_the_group_specification(modern_modules: Path, name: str)
 def test_the_direct_key_and_group_id_of_the_group_specification(modern_modules: Path) -> None:
     vectors = modern_modules / "private-group-spec" / "vectors"
     case = json.loads((vectors / "direct-message-key1.json").read_text())
-    given = case["input"]
-    secret, public = (b64decode(given[name])[2:] for name in ("my_dh_secret", "my_dh_public"))
+    inputs = case["input"]
+    secret, public = (b64decode(inputs[name])[2:] for name in ("my_dh_secret", "my_dh_public"))
     keys = direct_recipients(
-        CurveKeys(feed_of(given["my_feed_id"]), public, secret), feed_of(given["your_feed_id"])
+        CurveKeys(feed_of(inputs["my_feed_id"]), public, secret), feed_of(inputs["your_feed_id"])
     )
     assert text(keys[0].key) == case["output"]["shared_key"]
 
@@ -295,8 +307,8 @@ def test_the_direct_key_and_group_id_of_the_group_specification(modern_modules: 
     boxed = parse_boxed(json.dumps(init["value"]["content"]).encode())
     assert boxed is not None
     group = Recipient(b64decode(case["input"]["group_key"]), GROUP_SCHEME)
-    place = FeedId(from_uri(value["author"])), MsgId(from_uri(value["previous"]))
-    opened = unbox2(boxed.data, *place, [group])
+    feed_position = FeedId(from_uri(value["author"])), MsgId(from_uri(value["previous"]))
+    opened = unbox2(boxed.data, *feed_position, [group])
     assert opened is not None
     name = cloak(MsgId(from_uri(init["key"])), opened.read_key)
     assert encode_uri(KeyUri("identity", "group", name)) == case["output"]["group_id"]

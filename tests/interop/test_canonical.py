@@ -97,15 +97,15 @@ def write_text(rng: random.Random) -> bytes:
         nesting = rng.randrange(1, 60)
         text = "[" * nesting + text + "]" * nesting
     if rng.random() < 0.05:
-        place = rng.randrange(len(text) + 1)
-        text = text[:place] + rng.choice(',:{}[]"\\0.e-+ \n\x0b\xa0\ufeffN') + text[place + 1 :]
+        index = rng.randrange(len(text) + 1)
+        text = text[:index] + rng.choice(',:{}[]"\\0.e-+ \n\x0b\xa0\ufeffN') + text[index + 1 :]
     return text.encode()
 
 
-def outcome(way: object, data: bytes) -> tuple[bytes, bytes] | None:
-    assert callable(way)
+def outcome(canonicalizer: object, data: bytes) -> tuple[bytes, bytes] | None:
+    assert callable(canonicalizer)
     try:
-        text = way(data)
+        text = canonicalizer(data)
     except JsonError:
         return None
     return text.compact, text.indented

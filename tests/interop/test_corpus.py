@@ -20,16 +20,16 @@ def test_both_validators_accept_every_message_of_a_corpus(
     lines = gzip.decompress((tmp_path / "corpus.jsonl.gz").read_bytes()).decode().split("\n")[:-1]
     assert len(lines) == MESSAGES
     states: dict[str, dict[str, object]] = {}
-    asked = []
+    requests = []
     keys = []
     for line in lines:
         key, text = split_line(line)
         value = json.loads(text)
-        asked.append({"text": text, "state": states.get(value["author"]), "hmacKey": None})
+        requests.append({"text": text, "state": states.get(value["author"]), "hmacKey": None})
         states[value["author"]] = {"id": key, "sequence": value["sequence"]}
         keys.append(key)
-    told = run_node(
-        "verdicts.js", [json.dumps(line).encode() for line in asked], str(modern_modules)
+    verdicts = run_node(
+        "verdicts.js", [json.dumps(line).encode() for line in requests], str(modern_modules)
     )
-    for answer, key in zip(map(json.loads, told), keys, strict=True):
+    for answer, key in zip(map(json.loads, verdicts), keys, strict=True):
         assert (answer["validate"], answer["classic"], answer["key"]) == (None, None, key)

@@ -15,27 +15,35 @@ def test_gatherings_go_both_ways(make_peer: MakePeer) -> None:
     befriend(lichen, other)
     lichen.connect(other.address)
     details = {"title": "Seed swap", "start": "2031-05-17 18:30", "zone": START["tz"]}
-    ours = lichen.call("gatherings.create", details)["id"]
+    our_gathering = lichen.call("gatherings.create", details)["id"]
     other.publish({"type": "gathering"})
-    theirs = other.messages(other.feed)[-1][0]
+    their_gathering = other.messages(other.feed)[-1][0]
     start = {**START, "bias": -720, "silent": False}
-    other.publish({"type": "about", "about": theirs, "title": "Walk", "startDateTime": start})
-    other.publish({"type": "about", "about": ours, "title": "Plant swap"})
-    other.publish({"type": "about", "about": ours, "attendee": {"link": other.feed}})
+    other.publish(
+        {"type": "about", "about": their_gathering, "title": "Walk", "startDateTime": start}
+    )
+    other.publish({"type": "about", "about": our_gathering, "title": "Plant swap"})
+    other.publish({"type": "about", "about": our_gathering, "attendee": {"link": other.feed}})
 
     lichen.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
-    walk, swap = (lichen.call("gatherings.get", {"id": key}) for key in (theirs, ours))
+    walk, swap = (
+        lichen.call("gatherings.get", {"id": key}) for key in (their_gathering, our_gathering)
+    )
     assert (walk["title"], walk["startMs"], walk["zone"]) == ("Walk", *START.values())
     assert (swap["title"], swap["attendees"]) == ("Plant swap", [lichen.feed, other.feed])
 
-    lichen.call("gatherings.attend", {"id": theirs, "attending": False})
+    lichen.call("gatherings.attend", {"id": their_gathering, "attending": False})
     other.wait_for({lichen.feed: lichen.received(lichen.feed)}, SYNC_S_MAX)
-    about = {"type": "about", "about": ours}
+    about = {"type": "about", "about": our_gathering}
     assert [json.loads(text)["content"] for _key, text in other.messages(lichen.feed)][-4:] == [
         {"type": "gathering", "title": "Seed swap"},
-        {**about, "title": "Seed swap", "startDateTime": START, "branch": [ours]},
+        {**about, "title": "Seed swap", "startDateTime": START, "branch": [our_gathering]},
         {**about, "attendee": {"link": lichen.feed}},
-        {"type": "about", "about": theirs, "attendee": {"link": lichen.feed, "remove": True}},
+        {
+            "type": "about",
+            "about": their_gathering,
+            "attendee": {"link": lichen.feed, "remove": True},
+        },
     ]
 
 

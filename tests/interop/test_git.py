@@ -33,8 +33,8 @@ class Pair:
         self.old = Work(folder / "work", gitssb.gitssb_environment(self.server))
 
     def settle(self) -> None:
-        for one, other in ((self.lichen, self.server), (self.server, self.lichen)):
-            one.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
+        for peer, other in ((self.lichen, self.server), (self.server, self.lichen)):
+            peer.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
 
     def create(self, **more: object) -> str:
         return self.lichen.call("git.create", {"name": "ours", **more})["url"]
@@ -147,16 +147,16 @@ def test_conflict_is_restated_and_a_fork_inherits(pair: Pair) -> None:
     pair.new.git("push", url, "master")
     pair.fetch_old(url)
     pair.lichen.stop()
-    ours = pair.new.commit("Ours", {"a": "1"})
+    our_commit = pair.new.commit("Ours", {"a": "1"})
     pair.new.git("push", url, "master")
     pair.old.git("reset", "--hard", base)
-    theirs = pair.old.commit("Theirs", {"a": "2"})
+    their_commit = pair.old.commit("Theirs", {"a": "2"})
     gitssb.push(pair.old, url, "master")
     pair.lichen.start().connect(pair.server.address)
-    assert set(pair.clone(url).refs().values()) == {ours, theirs}
+    assert set(pair.clone(url).refs().values()) == {our_commit, their_commit}
     pair.new.git("push", url, f"{base}:refs/tags/base")
     refs = pair.clone(url).refs()
-    assert set(refs.values()) == {ours, theirs, base}
+    assert set(refs.values()) == {our_commit, their_commit, base}
     assert pair.fetch_old(url).refs() == refs
 
     fork = pair.lichen.call("git.fork", {"repo": url})["url"]
@@ -206,6 +206,6 @@ def test_git_ssb_follows_a_removal_and_a_cancellation(pair: Pair) -> None:
     assert pair.clone(url).refs() == pair.old.refs()
     pair.lichen.call("git.who", {**team, "remove": [pair.server.feed]})
     assert pair.fetch_old(url).refs() == pair.clone(url).refs() == pair.old.refs()
-    theirs = json.loads(next(pair.lichen.source("git.log", {"repo": url})))["id"]
-    pair.lichen.call("git.who", {**team, "cancelFrom": [theirs]})
+    their_update = json.loads(next(pair.lichen.source("git.log", {"repo": url})))["id"]
+    pair.lichen.call("git.who", {**team, "cancelFrom": [their_update]})
     assert pair.fetch_old(url).refs() == pair.clone(url).refs() == before

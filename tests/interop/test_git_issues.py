@@ -38,8 +38,8 @@ def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
     url = call("git.create", {"name": "ours"})["url"]
 
     def settle() -> None:
-        for one, other in ((lichen, server), (server, lichen)):
-            one.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
+        for peer, other in ((lichen, server), (server, lichen)):
+            peer.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
 
     def show(key: str) -> Any:
         settle()
@@ -49,22 +49,22 @@ def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
     new.git("remote", "add", "ssb", url)
     new.git("push", "ssb", "master")
     call("git.who", {"repo": url, "add": [server.feed]})
-    ours = call("git.issues.create", {"repo": url, "title": "Ours", "text": "Text"})["id"]
+    our_issue = call("git.issues.create", {"repo": url, "title": "Ours", "text": "Text"})["id"]
     settle()
     done = old.run(
-        "node", "-e", WRITE, str(install.modules("gitssb")), url.removeprefix("ssb://"), ours
+        "node", "-e", WRITE, str(install.modules("gitssb")), url.removeprefix("ssb://"), our_issue
     )
     assert done.returncode == 0, done.stderr.decode()
-    theirs = done.stdout.decode().strip()
-    answered = show(ours)
+    their_issue = done.stdout.decode().strip()
+    answered = show(our_issue)
     assert (answered["state"], answered["events"][0]["text"]) == ("closed", "Done")
-    call("git.issues.edit", {"id": ours, "title": "Again", "labels": {"bug": True}})
-    call("git.issues.comment", {"id": theirs, "text": "Seen"})
+    call("git.issues.edit", {"id": our_issue, "title": "Again", "labels": {"bug": True}})
+    call("git.issues.comment", {"id": their_issue, "text": "Seen"})
 
-    commit = old.commit(f"Fix {theirs}", {"b": "1"})
+    commit = old.commit(f"Fix {their_issue}", {"b": "1"})
     gitssb.push(old, "ssb", "master:fix")
-    said = old.git("ssb", "pull-request", "-b", "ssb:master", "-h", "ssb:fix", "-m", "Old")
-    pull = show(json.loads(said)["key"])
+    output = old.git("ssb", "pull-request", "-b", "ssb:master", "-h", "ssb:fix", "-m", "Old")
+    pull = show(json.loads(output)["key"])
     assert (pull["title"], pull["revisions"][0]["commit"]) == ("Old", commit)
     assert call("git.pulls.merge", {"id": pull["id"]})["state"] == "merged"
     new.commit("Offer", {"c": "1"})

@@ -59,10 +59,10 @@ async def open_lichen(directory: Path) -> AsyncIterator[Service]:
 async def until(is_so: Callable[[], Any]) -> Any:
     """Poll a condition in a thread until it is true, and return its value."""
     deadline = time.monotonic() + WAIT_S_MAX
-    while not (found := await asyncio.to_thread(is_so)):
+    while not (outcome := await asyncio.to_thread(is_so)):
         assert time.monotonic() < deadline, f"in vain: {is_so}"
         await asyncio.sleep(0.05)
-    return found
+    return outcome
 
 
 async def meet(service: Service, other: JsPeer) -> Peer:
@@ -86,9 +86,9 @@ def read(peer: Peer, key: Any) -> str | None:
 
 async def talk(peer: Peer, other: JsPeer, group: str) -> None:
     """Let both write to a group, and read what the other wrote and changed."""
-    theirs = await asyncio.to_thread(other.call, "publishTo", group, post("from JavaScript"))
+    their_key = await asyncio.to_thread(other.call, "publishTo", group, post("from JavaScript"))
     ours = await peer.groups.publish(post("from Lichen: Grüße"), group)
-    await until(lambda: read(peer, theirs) == "from JavaScript")
+    await until(lambda: read(peer, their_key) == "from JavaScript")
 
     def is_read() -> bool:
         if other.received(peer.id) < ours.sequence:
@@ -103,12 +103,12 @@ async def talk(peer: Peer, other: JsPeer, group: str) -> None:
     await asyncio.to_thread(other.call, "publishTo", group, vote)
     await until(lambda: peer.private.reactions([ours.key]) == {ours.key: {"": [other.feed]}})
     changes: list[Any] = [
-        await react_privately(peer, theirs, "🌱"),
+        await react_privately(peer, their_key, "🌱"),
         await edit_private(peer, ours.key, "changed"),
         await delete_private(peer, ours.key),
     ]
     await until(lambda: other.received(peer.id) == peer.log.received(peer.id))
-    types = [other.call("open", each.message["key"])["type"] for each in changes]
+    types = [other.call("open", change.message["key"])["type"] for change in changes]
     assert types == ["vote", "edit", "drop-content-request"]
     assert other.call("open", ours.key) == content
     assert set(other.call("members", group)) == {peer.id, other.feed}
@@ -153,9 +153,11 @@ async def test_a_javascript_peer_finds_our_group_in_our_feed_alone(
     async with open_lichen(tmp_path / "ours") as service:
         peer = service.peer_for("")
         group = await peer.groups.create()
-        said = await peer.groups.publish(post("still here"), group.id)
-        feed = service.store.log.run(peer.id, 1, said.sequence, 1 << 20)
-        lines = [json.dumps({"key": each.key, "value": json.loads(each.data)}) for each in feed]
+        our_post = await peer.groups.publish(post("still here"), group.id)
+        feed = service.store.log.run(peer.id, 1, our_post.sequence, 1 << 20)
+        lines = [
+            json.dumps({"key": message.key, "value": json.loads(message.data)}) for message in feed
+        ]
     file = tmp_path / "feed.jsonl"
     home = tmp_path / "0-tribes"
     file.write_text("".join(f"{line}\n" for line in lines))
@@ -166,6 +168,6 @@ async def test_a_javascript_peer_finds_our_group_in_our_feed_alone(
     await asyncio.to_thread(restored.load, file)
     await until(lambda: restored.call("groups") == [group.id])
     content = await until(
-        lambda: isinstance(found := restored.call("open", said.key), dict) and found
+        lambda: isinstance(opened := restored.call("open", our_post.key), dict) and opened
     )
     assert content["text"] == "still here"

@@ -80,8 +80,10 @@ def test_one_changed_letter_is_refused_and_with_it_only_the_rest_of_its_feed(
     with pytest.raises(PeerError):
         lichen.command("import", str(file))
     exported = lichen.command("export")
-    kept = [line["value"]["sequence"] for line in exported if line["value"]["author"] == author]
-    assert sorted(kept) == list(range(1, sequence))
+    sequences = [
+        line["value"]["sequence"] for line in exported if line["value"]["author"] == author
+    ]
+    assert sorted(sequences) == list(range(1, sequence))
     others = sum(line["value"]["author"] != author for line in exported)
     assert others == sum(line[0] != author for line in corpus)
 

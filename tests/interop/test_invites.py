@@ -32,7 +32,7 @@ def own_room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lichen
 
 
 def reasons(peer: Any) -> dict[str, str]:
-    return {each["peer"]: each["reason"] for each in peer.call("rooms.attendants")}
+    return {attendant["peer"]: attendant["reason"] for attendant in peer.call("rooms.attendants")}
 
 
 def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:

@@ -23,7 +23,7 @@ def test_ssb_lan_and_lichen_see_each_other(make_peer: MakePeer) -> None:
 
 def _see_each_other(lichen: Any, other: Any) -> None:
     def nearby() -> dict[str, Any]:
-        return {each["peer"]: each for each in lichen.call("lichen.nearby")}
+        return {neighbour["peer"]: neighbour for neighbour in lichen.call("lichen.nearby")}
 
     wait_until(lambda: other.feed in nearby())
     assert nearby()[other.feed]["address"] == other.address
@@ -31,8 +31,12 @@ def _see_each_other(lichen: Any, other: Any) -> None:
 
     def discovered() -> set[tuple[str, bool]]:
         key = lichen.feed[1:45]
-        found = other.call("discovered")
-        return {(each["address"], each["verified"]) for each in found if key in each["address"]}
+        announcements = other.call("discovered")
+        return {
+            (entry["address"], entry["verified"])
+            for entry in announcements
+            if key in entry["address"]
+        }
 
     wait_until(lambda: len(discovered()) == 2)
     (address,) = {address for address, _verified in discovered()}

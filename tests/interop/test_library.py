@@ -83,10 +83,10 @@ def test_ssb_server(tmp_path: Path) -> None:
             await use_the_rest(ssb)
             unfollowed = await peer.publish({"type": "note"})
             await ssb.call("add", unfollowed.value)
-            assert [each.key async for each in ssb.feed(peer.id)] == [unfollowed.key]
+            assert [message.key async for message in ssb.feed(peer.id)] == [unfollowed.key]
             own, last = await ssb.whoami(), await ssb.publish(POST)
-            asked = {"id": own, "seq": last.sequence + 1, "live": True, "keys": False}
-            async with ssb.source("createHistoryStream", asked) as bare:  # as other keys get it
+            request = {"id": own, "seq": last.sequence + 1, "live": True, "keys": False}
+            async with ssb.source("createHistoryStream", request) as bare:  # as other keys get it
                 assert (await ssb.publish(POST)).key == parse_message(await anext(bare)).key
             await peer.follow(await ssb.whoami())
             await ssb.dial(peer.address)

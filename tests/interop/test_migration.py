@@ -47,14 +47,14 @@ def read_damaged(log: Path) -> None:
     """Whatever byte is changed, the other records are read or the loss is named."""
     data = log.read_bytes()
     rng = random.Random(1)
-    for place in range(0, 1500, 3):
-        file = io.BytesIO(data[:place] + rng.randbytes(1) + data[place + 1 :])
+    for offset in range(0, 1500, 3):
+        file = io.BytesIO(data[:offset] + rng.randbytes(1) + data[offset + 1 :])
         file.name = log.name
         reader = LogReader(file)
         blocks = [*reader.blocks()]
-        assert all(message_text(each) for block in blocks for each in block.records)
+        assert all(message_text(record) for block in blocks for record in block.records)
         count = sum(len(block.numbers) for block in blocks)
-        assert count == len(CONTENTS) + 2 or (count and reader.unreadable), place
+        assert count == len(CONTENTS) + 2 or (count and reader.unreadable), offset
 
 
 @pytest.mark.parametrize(
@@ -110,10 +110,10 @@ def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
     state = None
     for number in range(5):
         content = b'{"type":"post","text":"half \\ud83c"}' if number == 1 else b'{"type":"old"}'
-        made = ClassicFormat().sign(content, me, state, 1e12)
-        state = FeedState(made.sequence, made.key)
+        message = ClassicFormat().sign(content, me, state, 1e12)
+        state = FeedState(message.sequence, message.key)
         records.append(
-            {"key": made.key, "value": json.loads(made.data), "timestamp": 1e12 + number}
+            {"key": message.key, "value": json.loads(message.data), "timestamp": 1e12 + number}
         )
     others = [
         {"key": key, "value": {"sequence": 1}, "timestamp": 1e12}

@@ -30,16 +30,16 @@ def convert(run_node: Callable[..., list[bytes]]) -> Convert:
 
 def test_our_words_give_the_same_keys_there(convert: Convert) -> None:
     identities = [generate_identity(random.randbytes(32)) for _ in range(KEY_COUNT)]
-    answers = convert([" ".join(words_of(each)) for each in identities])
+    answers = convert([" ".join(words_of(identity)) for identity in identities])
     for identity, keys in zip(identities, answers, strict=True):
         assert keys["id"] == identity.id
         assert keys["private"] == f"{b64encode(identity.secret).decode()}.ed25519"
 
 
 def test_their_words_give_the_same_keys_here(convert: Convert) -> None:
-    for made in convert([""] * KEY_COUNT):
-        identity = read_words(made["words"])
-        assert (identity.id, words_of(identity)) == (made["id"], made["words"].split())
+    for their_keys in convert([""] * KEY_COUNT):
+        identity = read_words(their_keys["words"])
+        assert (identity.id, words_of(identity)) == (their_keys["id"], their_keys["words"].split())
 
 
 def test_both_accept_the_same_lengths_and_checksums(convert: Convert) -> None:

@@ -22,7 +22,9 @@ def test_answers_reach_activity_and_a_follow_outlives_a_private_block(
     other.publish({"type": "post", "text": "Yes", "root": root, "branch": root})
     other.publish({"type": "vote", "vote": {"link": root, "value": 1, "expression": "Like"}})
     kinds = ["reaction", "reply", "follow"]
-    wait_until(lambda: [each["kind"] for each in lichen.call("activity.list")["items"]] == kinds)
+    wait_until(
+        lambda: [activity["kind"] for activity in lichen.call("activity.list")["items"]] == kinds
+    )
 
     # The JavaScript peer starts afresh with the owner's key, as after a migration.
     other.kill()
@@ -33,9 +35,9 @@ def test_answers_reach_activity_and_a_follow_outlives_a_private_block(
 
     def decide(method: str, relation: list[bool]) -> None:
         lichen.call(method, {"id": friend, "private": True, "reason": "Rude"})
-        asked = {"id": lichen.feed, "seq": other.received(lichen.feed) + 1}
+        request = {"id": lichen.feed, "seq": other.received(lichen.feed) + 1}
         file = tmp_path / "own.jsonl"
-        file.write_bytes(b"\n".join(lichen.source("createHistoryStream", asked)))
+        file.write_bytes(b"\n".join(lichen.source("createHistoryStream", request)))
         other.load(file)
         wait_until(lambda: other.call("relation", friend) == relation)
 

@@ -25,7 +25,11 @@ def test_private_messages_and_tombstones(make_peer: MakePeer) -> None:
     other.wait_for({lichen.feed: 2}, SYNC_S_MAX)
 
     read = map(orjson.loads, lichen.source("private.messages", chat))
-    theirs = [(each.get("subject"), each["text"]) for each in read if each["author"] == other.feed]
-    assert theirs == [(None, ""), ("Ladder", "Hi")]
+    their_texts = [
+        (message.get("subject"), message["text"])
+        for message in read
+        if message["author"] == other.feed
+    ]
+    assert their_texts == [(None, ""), ("Ladder", "Hi")]
     content = other.call("unbox", ours)["value"]["content"]
     assert (content["private"], content["to"]) == (True, sorted(both))

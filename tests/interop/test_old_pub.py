@@ -27,13 +27,13 @@ def contact(feed: str, **fields: object) -> dict[str, object]:
 def contents(pub: LichenRoom) -> list[Any]:
     lines = run_command(pub.home, "export").stdout.splitlines()
     values = (json.loads(split_line(line)[1]) for line in lines)
-    return [each["content"] for each in values if each["author"] == pub.feed]
+    return [value["content"] for value in values if value["author"] == pub.feed]
 
 
 def listed(pub: LichenRoom) -> tuple[set[str], set[str], str]:
     with pub.book() as db:
-        members = {each.id for each in db.members.all()}
-        return members, {each.id for each in db.members.bans()}, db.settings.name
+        members = {member.id for member in db.members.all()}
+        return members, {ban.id for ban in db.members.bans()}, db.settings.name
 
 
 @pytest.fixture
@@ -43,8 +43,8 @@ def old(make_peer: Any, tmp_path: Path) -> LichenRoom:
     server.publish_many(
         [
             {"type": "about", "about": server.feed, "name": "First", "description": DESCRIPTION},
-            *(contact(each, following=True, pub=True) for each in (*IDS[:-2], server.feed)),
-            *(contact(each, blocking=True) for each in BLOCKED),
+            *(contact(feed, following=True, pub=True) for feed in (*IDS[:-2], server.feed)),
+            *(contact(feed, blocking=True) for feed in BLOCKED),
             contact(LEFT, following=False),
             contact(SECRET, blocking=True, recps=[server.feed]),
             {"type": "about", "about": server.feed, "name": "The Old Mill"},
@@ -102,5 +102,5 @@ def test_what_the_operator_sets_while_it_waits_wins(old: LichenRoom) -> None:
         wait_until(lambda: pub.metric("messages") >= 34)
         members = {*MEMBERS[1:], BLOCKED[0], NEW}
         assert listed(pub) == (members, {MEMBERS[0], BLOCKED[1]}, "The Old Mill")
-    signed = {each["contact"]: each["following"] for each in contents(pub)[31:]}
+    signed = {content["contact"]: content["following"] for content in contents(pub)[31:]}
     assert signed == {MEMBERS[0]: False, BLOCKED[0]: True, NEW: True}

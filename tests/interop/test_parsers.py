@@ -57,29 +57,31 @@ def test_addresses(run_node: RunNode, modern_modules: Path) -> None:
     rng = random.Random(1)
     texts = sorted({write_address(rng) for _ in range(COUNT)})
     compared = 0
-    for text, theirs in zip(texts, ask(run_node, modern_modules, "address", texts), strict=True):
+    for text, their_answer in zip(
+        texts, ask(run_node, modern_modules, "address", texts), strict=True
+    ):
         try:
             parts = parse_addresses(text)
         except AddressError:
             parts = []
-        if theirs["parts"] is not None:
-            assert len(parts) == theirs["parts"], text
+        if their_answer["parts"] is not None:
+            assert len(parts) == their_answer["parts"], text
         if ";" in text:
             continue  # theirs gives up at the first that has a wrong port, ours goes on
-        place = theirs["place"]
+        their_address = their_answer["place"]
         try:
             address = parse_net_address(text)
         except AddressError:
-            assert place is None, text
-            assert theirs["invite"] is None, text
+            assert their_address is None, text
+            assert their_answer["invite"] is None, text
             continue
-        if place is None:
+        if their_address is None:
             assert "~" in text, text
-            assert theirs["invite"] == encode_address(address), text
+            assert their_answer["invite"] == encode_address(address), text
             continue
-        host = place["host"].replace("wss://", "").replace("ws://", "")
-        found = (address.host, address.port, address.key)
-        assert found == (host, place["port"], place["key"]), text
+        host = their_address["host"].replace("wss://", "").replace("ws://", "")
+        our_address = (address.host, address.port, address.key)
+        assert our_address == (host, their_address["port"], their_address["key"]), text
         compared += 1
     assert compared > COUNT / 20
 
@@ -107,11 +109,11 @@ def test_notes(run_node: RunNode, modern_modules: Path) -> None:
     rng = random.Random(2)
     values = [write_value(rng) for _ in range(COUNT)]
     answers = ask(run_node, modern_modules, "note", values)
-    for value, theirs in zip(values, answers, strict=True):
+    for value, their_note in zip(values, answers, strict=True):
         members = parse_notes(json.dumps({FEED: value}).encode())
         assert members is not None
         note = decode_note(members[FEED])
-        assert [note.sequence, note.replicates, note.receives] == theirs, value
+        assert [note.sequence, note.replicates, note.receives] == their_note, value
 
 
 def write_secret(rng: random.Random) -> str:
@@ -129,8 +131,8 @@ def write_secret(rng: random.Random) -> str:
         members["id"] = rng.choice([identity.id[1:], "", None, 5, "ssb:feed/bendybutt-v1/x"])
     text = json.dumps(members, indent=rng.choice([None, 0, 2, "\t"]))
     if rng.random() < 0.2:
-        place = rng.randrange(len(text))
-        text = f"{text[:place]}\n{text[place:]}"
+        index = rng.randrange(len(text))
+        text = f"{text[:index]}\n{text[index:]}"
     elif rng.random() < 0.3:
         text = text.replace("\n", "\r\n")
     if rng.random() < 0.1:
@@ -142,14 +144,14 @@ def test_secret_files(run_node: RunNode, modern_modules: Path) -> None:
     rng = random.Random(3)
     files = [write_secret(rng).encode() for _ in range(1_000)]
     answers = ask(run_node, modern_modules, "secret", [b64encode(file).decode() for file in files])
-    for file, theirs in zip(files, answers, strict=True):
+    for file, their_keys in zip(files, answers, strict=True):
         try:
             identity = parse_secret_file(file)
         except SecretError:
-            assert theirs is None, file
+            assert their_keys is None, file
             continue
-        if theirs is None:  # text around the object is passed over here, and not there
+        if their_keys is None:  # text around the object is passed over here, and not there
             assert b64encode(identity.secret) in b"".join(file.split()), file
             continue
-        assert theirs["id"] == identity.id, file
-        assert theirs["private"] == b64encode(identity.secret).decode() + ".ed25519"
+        assert their_keys["id"] == identity.id, file
+        assert their_keys["private"] == b64encode(identity.secret).decode() + ".ed25519"

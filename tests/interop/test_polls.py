@@ -20,7 +20,7 @@ pytestmark = pytest.mark.needs("js-programs")
 
 PRELOAD = f"NODE_OPTIONS=--require={Path(__file__).with_name('scuttle-poll.js')}"
 TREES = ["Oak", "Ash", "Grüne Erle 🌱"]
-FUTURE = [each.replace("2031", "2101") for each in DATES]
+FUTURE = [date.replace("2031", "2101") for date in DATES]
 
 
 @pytest.fixture(scope="module")
@@ -41,9 +41,15 @@ def test_polls_go_both_ways(make_peer: MakePeer, modules: Path) -> None:
     def ask(kind: str, options: list[str]) -> str:
         return lichen.call("polls.ask", {"kind": kind, "title": "Ours", "options": options})["id"]
 
-    theirs = {"title": "Theirs", "closesAt": FUTURE[0]}
-    choices = [ask("choice", TREES), other.call("ask", "ChooseOne", theirs | {"choices": TREES})]
-    dates = [ask("date", FUTURE), other.call("ask", "MeetingTime", theirs | {"choices": FUTURE})]
+    their_poll = {"title": "Theirs", "closesAt": FUTURE[0]}
+    choices = [
+        ask("choice", TREES),
+        other.call("ask", "ChooseOne", their_poll | {"choices": TREES}),
+    ]
+    dates = [
+        ask("date", FUTURE),
+        other.call("ask", "MeetingTime", their_poll | {"choices": FUTURE}),
+    ]
     sync()
     for choice, date in zip(choices, dates, strict=True):
         for index in (0, 2):
@@ -67,8 +73,11 @@ def test_polls_go_both_ways(make_peer: MakePeer, modules: Path) -> None:
             outcome = here["outcome"] and [here["outcome"]["choices"], here["outcome"]["body"]]
             assert outcome == ([[2], "Alder it is"] if key in choices else None)
             assert other.call("poll", key) == {"title": title, "voters": voters, "outcome": outcome}
-            assert (here["title"], [each["label"] for each in here["options"]]) == (title, labels)
-            assert [each["total"] for each in here["options"]] == [*map(len, voters)]
+            assert (here["title"], [option["label"] for option in here["options"]]) == (
+                title,
+                labels,
+            )
+            assert [option["total"] for option in here["options"]] == [*map(len, voters)]
             assert here["state"] == ("checked" if key == choices[0] else "open")
 
     with httpx.Client(follow_redirects=True) as browser:
@@ -93,7 +102,7 @@ def make_poll(rng: Random) -> tuple[StatementLog, Poll]:
         author = rng.choice(people)
         indexes = rng.sample(range(3), 3)
         count = 1 if kind == "choice" else rng.randrange(4)
-        vote = Vote((*indexes[:count],), (*(each for each in indexes[count:] if each == 0),))
+        vote = Vote((*indexes[:count],), (*(index for index in indexes[count:] if index == 0),))
         is_withdrawn = kind == "date" and rng.random() < 0.1
         answer = content.encode_answer(
             question, None if is_withdrawn else vote, last.get(author, [])
@@ -109,18 +118,18 @@ def test_1000_polls_are_counted_alike(run_node: Callable[..., list[bytes]], modu
     for log, question in map(make_poll, map(Random, range(1000))):
         messages: list[dict[str, Any]] = [
             {
-                "key": each.key,
+                "key": statement.key,
                 "value": {
-                    "author": each.author,
-                    "timestamp": each.claimed_ms,
-                    "content": each.content,
+                    "author": statement.author,
+                    "timestamp": statement.claimed_ms,
+                    "content": statement.content,
                 },
                 "timestamp": number,
             }
-            for number, each in enumerate(log.statements)
+            for number, statement in enumerate(log.statements)
         ]
         lines.append(json.dumps(messages).encode())
         expected.append([*log.tally(question).count.totals[: len(question.options)]])
     answers = map(json.loads, run_node("polls.js", lines, str(modules)))
-    assert [[*map(len, each["voters"])] for each in answers] == expected
+    assert [[*map(len, answer["voters"])] for answer in answers] == expected
     assert sum(map(sum, expected)) > 2000

@@ -20,42 +20,44 @@ def test_direct_messages_are_opened_by_the_other_peer(make_peer: MakePeer, kind:
     other = make_peer(kind, within=("env", f"NODE_OPTIONS=--require={METHODS}"))
     befriend(lichen, other)
     recps = [lichen.feed, other.feed]
-    theirs = other.call("publishPrivate", {"type": "post", "text": TEXT, "recps": recps})
-    ours = lichen.call("private.publish", {"type": "post", "text": TEXT}, [other.feed])
-    assert ours["value"]["content"].endswith(".box")
+    their_message = other.call("publishPrivate", {"type": "post", "text": TEXT, "recps": recps})
+    our_message = lichen.call("private.publish", {"type": "post", "text": TEXT}, [other.feed])
+    assert our_message["value"]["content"].endswith(".box")
     lichen.connect(other.address)
     wait_for_connection(lichen, other)
     lichen.wait_for({other.feed: 2}, SYNC_S_MAX)
     other.wait_for({lichen.feed: 2}, SYNC_S_MAX)
 
-    opened = other.call("open", ours["key"])
+    opened = other.call("open", our_message["key"])
     content = {"type": "post", "text": TEXT, "recps": [other.feed, lichen.feed]}
     assert opened["value"]["content"] == content
 
-    [found] = [
+    [opened_by_lichen] = [
         item
         for item in map(orjson.loads, lichen.source("private.read", {"reverse": True, "limit": 9}))
-        if item["key"] == theirs["key"]
+        if item["key"] == their_message["key"]
     ]
-    assert found["value"]["content"] == {"type": "post", "text": TEXT, "recps": recps}
+    assert opened_by_lichen["value"]["content"] == {"type": "post", "text": TEXT, "recps": recps}
 
     # The same question gives the same form of answer as that of ssb-server.
     if kind == "legacy":
-        asked = {"id": ours["key"], "private": True, "meta": True}
-        answered = lichen.call("get", asked)
+        request = {"id": our_message["key"], "private": True, "meta": True}
+        answered = lichen.call("get", request)
         assert answered | {"timestamp": 0} == opened | {"timestamp": 0}
         assert list(answered["value"]) == list(opened["value"])
 
     changes = [
-        lichen.call("social.vote", {"id": theirs["key"], "expression": "🌱", "allowPrivate": True}),
-        lichen.call("social.edit", {"id": ours["key"], "text": "changed"}),
-        lichen.call("social.delete", {"id": ours["key"]}),
+        lichen.call(
+            "social.vote", {"id": their_message["key"], "expression": "🌱", "allowPrivate": True}
+        ),
+        lichen.call("social.edit", {"id": our_message["key"], "text": "changed"}),
+        lichen.call("social.delete", {"id": our_message["key"]}),
     ]
     other.wait_for({lichen.feed: 5}, SYNC_S_MAX)
-    read = [other.call("open", each["message"]["key"])["value"]["content"] for each in changes]
-    assert [each["type"] for each in read] == ["vote", "edit", "drop-content-request"]
-    assert read[0]["vote"] == {"link": theirs["key"], "value": 1, "expression": "🌱"}
-    assert other.call("open", ours["key"])["value"]["content"] == content
+    read = [other.call("open", change["message"]["key"])["value"]["content"] for change in changes]
+    assert [content["type"] for content in read] == ["vote", "edit", "drop-content-request"]
+    assert read[0]["vote"] == {"link": their_message["key"], "value": 1, "expression": "🌱"}
+    assert other.call("open", our_message["key"])["value"]["content"] == content
 
 
 TEXT_OF = ["value", "content", "text"]
@@ -105,20 +107,25 @@ def test_programs_are_answered_as_by_ssb_private(make_peer: MakePeer) -> None:
     wait_for_connection(lichen, other)
     lichen.wait_for({other.feed: 9}, SYNC_S_MAX)
     other.wait_for({lichen.feed: 5}, SYNC_S_MAX)
-    ours = lichen.call("private.publish", {"type": "post", "text": TEXT}, recps)
-    theirs = other.call("publishFor", {"type": "post", "text": TEXT}, recps)
+    our_message = lichen.call("private.publish", {"type": "post", "text": TEXT}, recps)
+    their_message = other.call("publishFor", {"type": "post", "text": TEXT}, recps)
     lichen.wait_for({other.feed: 10}, SYNC_S_MAX)
     other.wait_for({lichen.feed: 6}, SYNC_S_MAX)
-    assert list(ours) == list(theirs)
-    assert list(ours["value"]) == list(theirs["value"])
-    for asked in (ours, theirs, ours["value"]["content"], {"key": "%", "value": {"content": {}}}):
-        assert lichen.call("private.unbox", asked) == other.call("unbox", asked)
+    assert list(our_message) == list(their_message)
+    assert list(our_message["value"]) == list(their_message["value"])
+    for boxed in (
+        our_message,
+        their_message,
+        our_message["value"]["content"],
+        {"key": "%", "value": {"content": {}}},
+    ):
+        assert lichen.call("private.unbox", boxed) == other.call("unbox", boxed)
     for query in QUERIES:
-        asked = orjson.loads(orjson.dumps(query).replace(b"OURS", lichen.feed.encode()))
+        steps = orjson.loads(orjson.dumps(query).replace(b"OURS", lichen.feed.encode()))
         for more in ({}, {"reverse": True}, {"limit": 2}):
-            theirs = other.call("readPrivate", {"query": asked, **more})
-            ours = [*map(value_of, lichen.source("private.read", {"query": asked, **more}))]
-            assert ours == theirs, (query, more)
+            their_values = other.call("readPrivate", {"query": steps, **more})
+            our_values = [*map(value_of, lichen.source("private.read", {"query": steps, **more}))]
+            assert our_values == their_values, (query, more)
 
 
 def publish_by(peer: Any) -> Callable[[Any], Any]:

@@ -18,9 +18,9 @@ SPAMMER, NEWCOMER, FORGIVEN, LATE = (
 )
 
 
-def run(pub: LichenRoom, *words: object) -> list[Any]:
+def run(pub: LichenRoom, *arguments: object) -> list[Any]:
     """Run a command that must succeed, and return its JSON lines."""
-    done = run_command(pub.home, *map(str, words), "--json")
+    done = run_command(pub.home, *map(str, arguments), "--json")
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
 
@@ -29,10 +29,10 @@ def contents(pub: LichenRoom) -> list[Any]:
     return [message["value"]["content"] for message in run(pub, "log", "--author", pub.feed)]
 
 
-def change(pub: LichenRoom, *words: str) -> None:
+def change(pub: LichenRoom, *arguments: str) -> None:
     """Change a running pub, and wait until it has published that."""
     count = len(contents(pub))
-    run(pub, "pub", *words)
+    run(pub, "pub", *arguments)
     wait_until(lambda: len(contents(pub)) > count)
 
 

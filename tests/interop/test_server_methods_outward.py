@@ -8,8 +8,8 @@ def test_out_of_order_and_invites(make_peer: Any) -> None:
     peer = make_peer("lichen")
     key = script.call("publish", {"type": "post", "text": "grün 🌿"})
     peer.call("gossip.connect", script.address)
-    found = peer.call("ooo.get", {"id": key, "timeout": 0})
-    assert found["value"]["content"]["text"] == "grün 🌿"
+    message = peer.call("ooo.get", {"id": key, "timeout": 0})
+    assert message["value"]["content"]["text"] == "grün 🌿"
     assert peer.call("getVectorClock") == {}
 
     script.call("invoke", "invite", "accept", peer._local().call("invite.create", 1).decode())

@@ -14,8 +14,8 @@ def test_every_kind_of_peer_confirms_and_is_caught_up_with(make_peer: MakePeer) 
     newest = lichen.publish_many(make_contents(20))
     lichen.stop()
 
-    named = [f"--peer={other.address}" for other in others]
-    (report,) = lichen.command("sync", "--once", "--replicas=3", *named)
+    peer_options = [f"--peer={other.address}" for other in others]
+    (report,) = lichen.command("sync", "--once", "--replicas=3", *peer_options)
 
     assert (report["replicas"], report["received"], report["isTimedOut"]) == (3, 60, False)
     assert [peer["sequence"] for peer in report["peers"]] == [newest] * 3

@@ -57,8 +57,8 @@ def answers_after(peer: Peer, data: bytes) -> bool:
         with suppress(ConnectionError):
             link.sendall(wire._boxer.box(data + last))
             while received := link.recv(65536):
-                found = reader.receive_data(wire._unboxer.receive_data(received))
-                if any(each.number == -LAST_CALL for each in found):
+                frames = reader.receive_data(wire._unboxer.receive_data(received))
+                if any(frame.number == -LAST_CALL for frame in frames):
                     return True
     return False
 

@@ -186,8 +186,8 @@ class Case:
         elif kind == 5:
             value["signature"] = rng.choice([" ", "=", "A"]) + signature
         elif kind == 6:
-            place = rng.randrange(86)
-            value["signature"] = signature[:place] + rng.choice("AB+-_ é") + signature[place + 1 :]
+            index = rng.randrange(86)
+            value["signature"] = signature[:index] + rng.choice("AB+-_ é") + signature[index + 1 :]
         elif kind == 7:
             value["signature"] = signature.replace("==", rng.choice(["", "=", "===", "A="]))
         elif kind == 8:
@@ -213,8 +213,8 @@ class Case:
         if kind == 3 and b'"post"' in data:
             return data.replace(b'"post"', b'"\\u0070ost"')
         if kind == 4 and rng.random() < 0.2:
-            place = rng.randrange(len(data))
-            return data[:place] + rng.choice([b"", b'"', b"}", b",", b"\\"]) + data[place + 1 :]
+            index = rng.randrange(len(data))
+            return data[:index] + rng.choice([b"", b'"', b"}", b",", b"\\"]) + data[index + 1 :]
         return data
 
 

@@ -123,16 +123,16 @@ class Client:
         self.account = account
         self._popen = account.start(install.NODE, SCRIPTS / "client.js", *remote).popen
 
-    def ask(self, asked: dict[str, Any]) -> dict[str, Any]:
+    def ask(self, request: dict[str, Any]) -> dict[str, Any]:
         """Make a call as ``client.js`` describes it."""
         assert self._popen.stdin is not None
         assert self._popen.stdout is not None
-        self._popen.stdin.write(json.dumps(asked).encode() + b"\n")
+        self._popen.stdin.write(json.dumps(request).encode() + b"\n")
         self._popen.stdin.flush()
         line = self._popen.stdout.readline()
         assert line, self.account.printed
         answer: dict[str, Any] = json.loads(line)
-        assert "failed" not in answer, f"{self.account.home.name}, {asked['name']}: {answer}"
+        assert "failed" not in answer, f"{self.account.home.name}, {request['name']}: {answer}"
         return answer
 
     def call(self, name: str, *args: object, **more: object) -> Any:

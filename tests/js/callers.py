@@ -45,11 +45,11 @@ class Caller:
 
     async def connect(self, address: str) -> Self:
         """Dial; raises ``PeerError`` if the server refuses."""
-        place = parse_net_address(address)
-        connection = Keyring(self.identity, network_key_default()).open_connection(place.key)
+        net_address = parse_net_address(address)
+        connection = Keyring(self.identity, network_key_default()).open_connection(net_address.key)
         self.link = Link(self, connection, is_client=True)
         loop = asyncio.get_running_loop()
-        await loop.create_connection(lambda: self.link, place.host, place.port)
+        await loop.create_connection(lambda: self.link, net_address.host, net_address.port)
         await self.until(lambda: self._is_ready)
         return self
 

@@ -100,9 +100,9 @@ class Exchanges:
 
     def _exchange_private_messages(self) -> None:
         content = self._post() | {"recps": [self._script.feed, self._lichen.feed]}
-        theirs = self._script.call("publishPrivate", content)["key"]
-        ours = self._lichen.call("private.publish", content, content["recps"])["key"]
-        self._expect_opened(ours, theirs, content["text"])
+        their_key = self._script.call("publishPrivate", content)["key"]
+        our_key = self._lichen.call("private.publish", content, content["recps"])["key"]
+        self._expect_opened(our_key, their_key, content["text"])
 
     def _exchange_group_messages(self) -> None:
         if not self._group:
@@ -111,15 +111,15 @@ class Exchanges:
             _expect(lambda: self._lichen.call("groups.invitations"))
             self._lichen.call("groups.accept", {"group": self._group})
         content = self._post()
-        theirs = self._script.call("publishTo", self._group, content)
+        their_key = self._script.call("publishTo", self._group, content)
         written = self._lichen.call("groups.write", {"group": self._group, "text": content["text"]})
-        self._expect_opened(written["message"]["key"], theirs, content["text"])
+        self._expect_opened(written["message"]["key"], their_key, content["text"])
 
-    def _expect_opened(self, ours: str, theirs: str, text: object) -> None:
+    def _expect_opened(self, our_key: str, their_key: str, text: object) -> None:
         """Expect each peer to decrypt the other's message. Both messages have the same text."""
         self._expect_messages()
-        assert self._script.call("open", ours)["value"]["content"]["text"] == text
-        opened = self._lichen.call("get", {"id": theirs, "private": True})
+        assert self._script.call("open", our_key)["value"]["content"]["text"] == text
+        opened = self._lichen.call("get", {"id": their_key, "private": True})
         assert opened["content"]["text"] == text
 
 

@@ -50,16 +50,16 @@ def gitssb_environment(server: Peer) -> dict[str, str]:
 
 def push(work: Work, *arguments: str) -> None:
     """Push with git-ssb. It often fails after publishing, so only its output is checked."""
-    said = work.run("git", "push", *arguments).stderr.decode(errors="replace")
-    assert "Published %" in said, said[-2000:]
+    stderr = work.run("git", "push", *arguments).stderr.decode(errors="replace")
+    assert "Published %" in stderr, stderr[-2000:]
 
 
 def fetch(work: Work, url: str) -> None:
     """Fetch all refs into a bare repository with git-ssb, and check that they are complete."""
     work.git("init", "-q", "--bare", "--template=")
     for _ in range(FETCHES_MAX):
-        said = work.run("git", "fetch", "-q", "--prune", url, "+refs/*:refs/*").stderr.decode()
-        print(said[-2000:])
-        if CRASH_AT_CLOSE not in said:
+        stderr = work.run("git", "fetch", "-q", "--prune", url, "+refs/*:refs/*").stderr.decode()
+        print(stderr[-2000:])
+        if CRASH_AT_CLOSE not in stderr:
             break
     work.git("fsck")

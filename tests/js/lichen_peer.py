@@ -103,7 +103,7 @@ class LichenPeer:
     ) -> None:
         self.kind = "lichen"
         self.serving = serving
-        """Its options: loopback only, unless a test has made a network for it."""
+        """The options of ``lichen start``: loopback only, unless a test has made a network."""
         self._within = within
         self.home = home
         self.feed = ""
@@ -268,8 +268,8 @@ class LichenPeer:
 
     def received(self, feed: str) -> int:
         """Return the last sequence held of a feed."""
-        asked = {"id": feed, "values": False}
-        return sum(1 for _item in self.source("createHistoryStream", asked))
+        request = {"id": feed, "values": False}
+        return sum(1 for _item in self.source("createHistoryStream", request))
 
     def messages(self, feed: str) -> list[tuple[str, str]]:
         """Return key and exact text of each message of a feed, in order."""
@@ -300,9 +300,9 @@ class LichenPeer:
     def load(self, file: Path) -> None:
         """Add the messages of a file of JSON lines."""
         *_, last = self.source("lichen.importFile", {"path": str(file)})
-        told = orjson.loads(last)
-        if not told["done"] or told["refused"]:
-            raise PeerError(f"import of {file}: {told | {'rejected': told['rejected'][:3]}}")
+        report = orjson.loads(last)
+        if not report["done"] or report["refused"]:
+            raise PeerError(f"import of {file}: {report | {'rejected': report['rejected'][:3]}}")
 
     def open_web(self) -> str:
         """Return a one-time login link for the web app."""
@@ -359,8 +359,8 @@ class LichenPeer:
     def _has(self, feed: str, sequence: int) -> bool:
         if sequence == 0:
             return True
-        asked = {"id": feed, "seq": sequence, "limit": 1, "keys": False}
-        return any(True for _item in self.source("createHistoryStream", asked))
+        request = {"id": feed, "seq": sequence, "limit": 1, "keys": False}
+        return any(True for _item in self.source("createHistoryStream", request))
 
     def _hang_up(self) -> None:
         for api in (self._api, self._watching):
@@ -398,8 +398,8 @@ class HeldPeer(LichenPeer):
     def _start_command(self) -> list[str]:
         command = super()._start_command()
         script = Path(__file__).with_name("held_audit.py")
-        place = command.index("-m")
-        command[place : place + 2] = [str(script), str(self._file)]
+        index = command.index("-m")
+        command[index : index + 2] = [str(script), str(self._file)]
         return command
 
     def let_go(self) -> None:

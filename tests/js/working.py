@@ -70,10 +70,10 @@ class Work:
 
     def refs(self) -> dict[str, str]:
         """Return branches and tags."""
-        said = self.git(
+        output = self.git(
             "for-each-ref", "--format=%(refname) %(objectname)", "refs/heads", "refs/tags"
         )
-        return dict(line.split() for line in said.splitlines())
+        return dict(line.split() for line in output.splitlines())
 
     def grow(self, commits: int, tags: int) -> None:
         """Write a history to master: merges, tags, binary files, renames, paths beyond ASCII.

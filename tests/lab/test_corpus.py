@@ -28,9 +28,9 @@ def read_lines(folder: Path) -> list[bytes]:
 
 def value_of(line: bytes) -> bytes:
     """Return the exact bytes of a line's value."""
-    found = re.fullmatch(rb'\{"key":"%[^"]+","value":(.*),"timestamp":\d+\}', line, re.DOTALL)
-    assert found is not None, line
-    return found.group(1)
+    match = re.fullmatch(rb'\{"key":"%[^"]+","value":(.*),"timestamp":\d+\}', line, re.DOTALL)
+    assert match is not None, line
+    return match.group(1)
 
 
 def check(lines: list[bytes], hmac_key: bytes | None = None) -> list[Message | Rejected]:
@@ -72,9 +72,9 @@ def test_the_same_seed_gives_the_same_files(folder: Path, tmp_path: Path) -> Non
 
 def test_another_seed_gives_other_people(folder: Path, tmp_path: Path) -> None:
     generate_corpus(50, AUTHORS, 8, tmp_path)
-    ours = {json.loads(line)["value"]["author"] for line in read_lines(folder)}
-    theirs = {json.loads(line)["value"]["author"] for line in read_lines(tmp_path)}
-    assert not ours & theirs
+    authors = {json.loads(line)["value"]["author"] for line in read_lines(folder)}
+    other_authors = {json.loads(line)["value"]["author"] for line in read_lines(tmp_path)}
+    assert not authors & other_authors
 
 
 def test_every_message_is_valid_and_its_key_and_bytes_are_exact(
@@ -162,12 +162,14 @@ def test_the_graph_is_that_of_the_messages_and_connected(
     folder: Path, messages: list[Message]
 ) -> None:
     graph = json.loads((folder / "follow-graph.json").read_bytes())
-    words = {1: True, -1: False, -2: None}
+    following_by_value = {1: True, -1: False, -2: None}
     folded: dict[str, dict[str, bool | None]] = {}
     for message in messages:
         contact = parse_contact(message)
         if contact is not None:
-            folded.setdefault(contact.source, {})[contact.target] = words[contact.value]
+            folded.setdefault(contact.source, {})[contact.target] = following_by_value[
+                contact.value
+            ]
     assert graph == folded
     reached = {messages[0].author}
     frontier = list(reached)

@@ -45,13 +45,13 @@ class Server(LinkOwner):
 
 @pytest.fixture
 async def server() -> AsyncIterator[Server]:
-    made = Server()
+    fake_server = Server()
     near, far = socket.socketpair()
-    await asyncio.get_running_loop().create_connection(lambda: made.link, sock=far)
-    await asyncio.get_running_loop().create_connection(lambda: made.channel.link, sock=near)
-    yield made
-    made.link.abort("done")
-    await made.channel.close()
+    await asyncio.get_running_loop().create_connection(lambda: fake_server.link, sock=far)
+    await asyncio.get_running_loop().create_connection(lambda: fake_server.channel.link, sock=near)
+    yield fake_server
+    fake_server.link.abort("done")
+    await fake_server.channel.close()
 
 
 async def test_late_answer_does_not_reach_the_next_call(server: Server) -> None:

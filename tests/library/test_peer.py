@@ -22,16 +22,16 @@ KEY = bytes(range(32))
 async def test_every_way_leads_to_the_peer(tmp_path: Path) -> None:
     async with Peer(tmp_path, network_key=KEY) as peer:
         socket = Home(tmp_path).socket
-        for way in (
+        for connection in (
             connect(tmp_path),
             connect(socket),
             connect(f"unix:{socket}~noauth"),
             connect(f' "{peer.address}"\n', secret=tmp_path / "secret", network_key=KEY),
         ):
-            async with way as ssb:
+            async with connection as ssb:
                 assert (await ssb.publish(POST)).author == peer.id
         async with connect(peer.address, network_key=KEY) as stranger:
-            assert [each.sequence async for each in stranger.feed(peer.id, after=2)] == [3, 4]
+            assert [message.sequence async for message in stranger.feed(peer.id, after=2)] == [3, 4]
             with pytest.raises(library.MissingMethodError):
                 await stranger.publish(POST)
             with pytest.raises(library.MissingMethodError, match=r"needs source\(\)") as caught:
@@ -83,7 +83,7 @@ async def test_process_stays_as_it_was(
     mask = os.umask(0o022)  # Windows retains only some of its bits
     async with Peer(tmp_path / "peer") as peer:
         await peer.add_blob(b"bytes")
-        assert [str(each) for each in tmp_path.rglob("*") if is_exposed(each)] == []  # noqa: ASYNC240
+        assert [str(path) for path in tmp_path.rglob("*") if is_exposed(path)] == []  # noqa: ASYNC240
         log.warning("trouble", count=2)
         assert signal.getsignal(signal.SIGTERM) == handler
     assert capsys.readouterr().out == ""
@@ -95,7 +95,7 @@ def test_blocking_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     before = set(threading.enumerate())
     with blocking.open_peer(tmp_path) as peer:
         keys = peer.publish_many([POST, POST])
-        assert [each.key for each in peer.messages()] == keys
+        assert [message.key for message in peer.messages()] == keys
         live = peer.messages(live=True)
         assert next(live).key == keys[0]
         with pytest.raises(library.MissingMethodError):

@@ -180,8 +180,8 @@ class Router:
     def mappings(self) -> list[Mapping]:
         """Return the forwarded IPv4 ports."""
         rules = self.nft("list chain inet router mapped_in")
-        found = re.findall(r"dport (\d+) .*dnat ip to ([\d.]+):(\d+)", rules)
-        return [Mapping(int(outer), host, int(port)) for outer, host, port in found]
+        matches = re.findall(r"dport (\d+) .*dnat ip to ([\d.]+):(\d+)", rules)
+        return [Mapping(int(outer), host, int(port)) for outer, host, port in matches]
 
     def pinholes(self) -> list[int]:
         """Return the ports that the IPv6 firewall lets through."""
@@ -260,8 +260,8 @@ def _router(stack: ExitStack, name: str, kind: Kind, outer: str, inner: str) -> 
     _address(name, "wan", outer)
     ip("-n", name, "address", "add", f"{inner}/24", "dev", "lan")
     _forward(name)
-    silent = (version for each, version in VERSIONS.items() if each not in kind.protocols)
-    router.nft(RULES % "\n".join(f"udp dport 5351 @th,64,8 {each} drop" for each in silent))
+    silent = (version for protocol, version in VERSIONS.items() if protocol not in kind.protocols)
+    router.nft(RULES % "\n".join(f"udp dport 5351 @th,64,8 {version} drop" for version in silent))
     return router
 
 

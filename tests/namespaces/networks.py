@@ -84,12 +84,12 @@ def join(bridge: str, port: str, name: str, interface: str) -> None:
     ip("-n", bridge, "link", "set", port, "master", "bridge")
 
 
-def wire(one: str, one_interface: str, other: str, other_interface: str) -> None:
+def wire(namespace: str, interface: str, other_namespace: str, other_interface: str) -> None:
     """Connect two namespaces by a pair of new interfaces."""
-    peer = ("peer", "name", other_interface, "netns", other)
-    ip("-n", one, "link", "add", one_interface, "type", "veth", *peer)
-    ip("-n", one, "link", "set", one_interface, "up")
-    ip("-n", other, "link", "set", other_interface, "up")
+    peer = ("peer", "name", other_interface, "netns", other_namespace)
+    ip("-n", namespace, "link", "add", interface, "type", "veth", *peer)
+    ip("-n", namespace, "link", "set", interface, "up")
+    ip("-n", other_namespace, "link", "set", other_interface, "up")
 
 
 def within(name: str) -> tuple[str, ...]:

@@ -14,7 +14,7 @@ WAIT_S_MAX = 60
 
 
 def hosts_saved_by(peer: Any) -> list[str]:
-    return [each["address"].split(":")[1] for each in peer.call("conn.addresses")]
+    return [entry["address"].split(":")[1] for entry in peer.call("conn.addresses")]
 
 
 def test_a_friend_learns_the_new_outer_address(make_lichen: Callable[..., Any]) -> None:
@@ -24,8 +24,8 @@ def test_a_friend_learns_the_new_outer_address(make_lichen: Callable[..., Any]) 
         assert router is not None
         ana = make_lichen("ana", within=home.machine.within, serving=SERVING)
         ben = make_lichen("ben", within=outside.machine.within, serving=SERVING)
-        for each in (ana, ben):
-            each.call("lichen.setReach", {"way": "mapping", "on": True, "waitS": WAIT_S_MAX})
+        for peer in (ana, ben):
+            peer.call("lichen.setReach", {"way": "mapping", "on": True, "waitS": WAIT_S_MAX})
 
         ben.call("lichen.join", ana.call("invite.friend")["link"])
         wait_until(lambda: hosts_saved_by(ana) == [outside.machine.host], WAIT_S_MAX)

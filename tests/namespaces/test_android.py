@@ -100,5 +100,5 @@ def test_hosting_services_and_menu_entries_are_refused_with_a_reason(phone: Phon
         assert "Start it in Termux: lichen start --open" in refusal
     assert "--wifi" not in phone.run("lichen", "poster", "create", "tent", code=5).stderr
     assert [*phone.storage.termux.rglob("lichen.desktop")] == []
-    words = phone.run("lichen", "identity", "words", "--reveal").stderr
-    assert "Uninstalling Termux" in words
+    stderr = phone.run("lichen", "identity", "words", "--reveal").stderr
+    assert "Uninstalling Termux" in stderr

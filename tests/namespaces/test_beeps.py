@@ -88,7 +88,7 @@ def form_circle(steward: Laptop, *others: Laptop) -> None:
         steward.follow(other.feed)
         other.follow(steward.feed)
         other.connect(steward.address)
-    invitations = [word for other in others for word in ("--invite", other.feed)]
+    invitations = [argument for other in others for argument in ("--invite", other.feed)]
     steward.command("circle create", "Mill Lane", "--private", *invitations)
     for other in others:
         wait_until(lambda other=other: other.call("groups.invitations"))

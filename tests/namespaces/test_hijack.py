@@ -30,20 +30,22 @@ def divert(source: Machine, target: Machine, to: str) -> None:
 
 def test_a_hijacker_gains_nothing_but_delay(make_lichen: Callable[..., Any]) -> None:
     with network(4) as machines:
-        here, there, _, theirs = machines
+        here, there, _, hijacker_machine = machines
         ana, ben, cleo = people = [
             make_lichen(name, within=machine.within, serving=SERVING)
             for name, machine in zip(("ana", "ben", "cleo"), machines, strict=False)
         ]
         addresses = [
-            each.address.replace("127.0.0.1", machine.host)
-            for each, machine in zip(people, machines, strict=False)
+            peer.address.replace("127.0.0.1", machine.host)
+            for peer, machine in zip(people, machines, strict=False)
         ]
         port = addresses[1].split("~")[0].split(":")[2]
-        hijacker = make_lichen("hijacker", within=theirs.within, serving=(*SERVING, "--port", port))
-        for each in (ana, cleo):
-            each.follow(ben.feed)
-            each.connect(addresses[1])
+        hijacker = make_lichen(
+            "hijacker", within=hijacker_machine.within, serving=(*SERVING, "--port", port)
+        )
+        for peer in (ana, cleo):
+            peer.follow(ben.feed)
+            peer.connect(addresses[1])
         ana.connect(addresses[2])
 
         divert(here, there, NOBODY)
@@ -53,14 +55,14 @@ def test_a_hijacker_gains_nothing_but_delay(make_lichen: Callable[..., Any]) -> 
         cleo.stop()
         wait_until(lambda: ben.feed not in ana.connected(), NOTICED_S_MAX)
 
-        ip(theirs, "address", "add", f"{there.host}/32", "dev", "lo")
-        divert(here, there, hardware_address(theirs))
+        ip(hijacker_machine, "address", "add", f"{there.host}/32", "dev", "lo")
+        divert(here, there, hardware_address(hijacker_machine))
         ben.publish({"type": "post", "text": "when the route is back"})
 
         def last_error() -> str:
             known = ana.call("conn.addresses")
             return str(
-                next(each for each in known if each["address"] == addresses[1])["last_error"]
+                next(entry for entry in known if entry["address"] == addresses[1])["last_error"]
             )
 
         wait_until(lambda: last_error() == "handshake-not-accepted", NOTICED_S_MAX)

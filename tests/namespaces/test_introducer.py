@@ -39,11 +39,11 @@ def test_strict_homes_meet_through_a_friend(
         ben = make_lichen("ben", within=right.machine.within, serving=SERVING)
         monkeypatch.setattr(LichenPeer, "_start_command", recording)
         ida = make_lichen("ida", within=middle.machine.within, serving=SERVING)
-        for one, other in ((ana, ben), (ben, ana)):
-            ida.follow(one.feed)
-            one.follow(ida.feed)
-            one.follow(other.feed)
-            one.connect(ida.address.replace("127.0.0.1", middle.machine.host))
+        for peer, other in ((ana, ben), (ben, ana)):
+            ida.follow(peer.feed)
+            peer.follow(ida.feed)
+            peer.follow(other.feed)
+            peer.connect(ida.address.replace("127.0.0.1", middle.machine.host))
         ida.wait_for({ana.feed: 2, ben.feed: 2})
         assert ana.connected() == ben.connected() == [ida.feed]
         ida.call("lichen.setReach", {"way": "introducer", "on": True})

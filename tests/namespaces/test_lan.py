@@ -50,7 +50,7 @@ def overhear(machine: Machine) -> Iterator[Callable[[], set[tuple[str, int]]]]:
 
 
 def staged(peer: Any) -> dict[str, Any]:
-    return {each["peer"]: each for each in peer.call("lichen.nearby")}
+    return {neighbour["peer"]: neighbour for neighbour in peer.call("lichen.nearby")}
 
 
 def hear_twice(listener: Any, speaker: Any) -> None:
@@ -76,8 +76,8 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
         assert anna.feed not in staged(bert), "nobody sees who has not agreed"
         assert overheard() == {(there.host, 8008), (there.host, 26830)}
 
-        (told,) = anna.command("lan", "on")
-        assert told == {
+        (status,) = anna.command("lan", "on")
+        assert status == {
             "mode": "announce",
             "is_chosen": True,
             "is_open": True,
@@ -95,10 +95,10 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
         bert.follow(anna.feed)
         wait_until(lambda: bert.connected() == [anna.feed])
         wait_until(lambda: anna.connected() == [bert.feed])
-        assert [each["source"] for each in bert.call("conn.peers")] == ["lan"]
-        assert [each["source"] for each in anna.call("conn.peers")] == ["called-us"]
+        assert [connection["source"] for connection in bert.call("conn.peers")] == ["lan"]
+        assert [connection["source"] for connection in anna.call("conn.peers")] == ["called-us"]
         assert staged(bert) == {}
-        assert [each["autoconnect"] for each in bert.call("conn.addresses")] == [False]
+        assert [entry["autoconnect"] for entry in bert.call("conn.addresses")] == [False]
 
 
 def test_a_person_consents_and_the_choice_is_remembered(make_lichen: Any) -> None:

@@ -33,7 +33,7 @@ def switch(peer: Any, *, is_on: bool = True) -> dict[str, Any]:
 
 
 def places(addresses: list[str]) -> list[tuple[str, int]]:
-    return [(each.host, each.port) for each in map(parse_net_address, addresses)]
+    return [(address.host, address.port) for address in map(parse_net_address, addresses)]
 
 
 def offered(peer: Any) -> list[tuple[str, int]]:
@@ -47,21 +47,24 @@ def befriend(host: Any, guest: Any) -> None:
     guest.wait_for({host.feed: posted["value"]["sequence"]})
 
 
-def run(place: Machine | Router, command: str) -> str:
-    return subprocess.check_output((*place.within, "sh", "-c", command), text=True)
+def run(machine: Machine | Router, command: str) -> str:
+    return subprocess.check_output((*machine.within, "sh", "-c", command), text=True)
 
 
 def test_a_friend_link_works_without_a_room_by_each_protocol(start: Start) -> None:
-    with homes("strict", *(Kind("cooperative", (each,)) for each in PROTOCOLS)) as (strict, *rest):
+    with homes("strict", *(Kind("cooperative", (protocol,)) for protocol in PROTOCOLS)) as (
+        strict,
+        *rest,
+    ):
         ben = start("ben", strict)
         for protocol, home in zip(PROTOCOLS, rest, strict=True):
             assert home.router is not None
             ana = start(protocol, home)
             assert home.router.mappings() == []
-            way = switch(ana)
+            status = switch(ana)
             (mapping,) = home.router.mappings()
-            assert (way["state"], way["cause"]) == ("ready", protocol)
-            assert places(way["addresses"]) == [(home.router.outer, mapping.outer_port)]
+            assert (status["state"], status["cause"]) == ("ready", protocol)
+            assert places(status["addresses"]) == [(home.router.outer, mapping.outer_port)]
             befriend(ana, ben)
             ana.stop()
             assert home.router.mappings() == []
@@ -82,10 +85,10 @@ def test_behind_a_carrier_nat_a_friend_comes_in_by_the_stable_ipv6_address(start
         ben = start("ben", strict)
         port = parse_net_address(ana.address).port
         assert (home.host_v6, port) in places(ana.call("status")["addresses"])
-        way = switch(ana)
-        assert (way["state"], way["cause"]) == ("ready", "second-nat")
-        assert "second router" in way["explanation"]
-        assert places(way["addresses"]) == [(home.host_v6, port)]
+        status = switch(ana)
+        assert (status["state"], status["cause"]) == ("ready", "second-nat")
+        assert "second router" in status["explanation"]
+        assert places(status["addresses"]) == [(home.host_v6, port)]
         wait_until(lambda: home.router.pinholes() == [port], WAIT_S_MAX)
         befriend(ana, ben)
         switch(ana, is_on=False)
@@ -97,8 +100,12 @@ def test_behind_a_carrier_nat_a_friend_comes_in_by_the_stable_ipv6_address(start
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_second_nat_is_recognised_by_each_protocol(start: Start, protocol: str) -> None:
     with homes(Kind("cooperative", (protocol,), has_second_nat=True)) as (home,):
-        way = switch(start("ana", home))
-        assert (way["state"], way["cause"], way["addresses"]) == ("failed", "second-nat", [])
+        status = switch(start("ana", home))
+        assert (status["state"], status["cause"], status["addresses"]) == (
+            "failed",
+            "second-nat",
+            [],
+        )
 
 
 @pytest.mark.campaign
@@ -138,7 +145,7 @@ def test_the_outer_port_outlasts_a_kill_and_a_restart_of_the_router(
         outer = router.change_outer()
         router.restart()
         wait_until(lambda: offered(ana) == [(outer, 8010)], 180 + WAIT_S_MAX)
-        assert [each.outer_port for each in router.mappings()] == [8010]
+        assert [mapping.outer_port for mapping in router.mappings()] == [8010]
         router.stop()
         ana.stop()
 
@@ -166,6 +173,6 @@ def test_a_peer_on_loopback_sends_nothing_to_the_router(start: Start) -> None:
     with homes(Kind("cooperative", has_ipv6=True)) as (home,):
         assert home.router is not None
         home.router.nft("insert rule inet router input meta l4proto { tcp, udp } counter")
-        way = switch(start("ana", home, "--host", "127.0.0.1"))
-        assert (way["state"], way["cause"]) == ("failed", "not-listening")
+        status = switch(start("ana", home, "--host", "127.0.0.1"))
+        assert (status["state"], status["cause"]) == ("failed", "not-listening")
         assert "counter packets 0 " in home.router.nft("list chain inet router input")

@@ -30,10 +30,10 @@ def timed(step: str) -> Iterator[None]:
 def places() -> Iterator[Places]:
     """Yield the command prefix and the Tor client of each home."""
     with (
-        homes("strict", "strict", "public") as (one, other, servers),
-        tor_network(servers.machine, one.machine, other.machine) as clients,
+        homes("strict", "strict", "public") as (first_home, second_home, servers),
+        tor_network(servers.machine, first_home.machine, second_home.machine) as clients,
     ):
-        yield [(one.machine.within, clients[0]), (other.machine.within, clients[1])]
+        yield [(first_home.machine.within, clients[0]), (second_home.machine.within, clients[1])]
 
 
 def onion_of(peer: LichenPeer) -> Any:
@@ -66,12 +66,12 @@ def test_friends_connect_by_a_link_and_again_after_restarts(
             peer.call("lichen.setReach", {"way": "onion", "on": True})
         addresses = [published_address(peer) for peer in (ana, ben)]
 
-    made = ana.call("invite.friend")
-    link = parse_invite(made["link"])
+    invite = ana.call("invite.friend")
+    link = parse_invite(invite["link"])
     assert isinstance(link, FriendLink)
     assert (link.friend.address, link.room) == (addresses[0], None)
     with timed("link used and post delivered"):
-        ben.command("join", made["link"])
+        ben.command("join", invite["link"])
         deliver(ana, ben)
     with timed("next post"):
         deliver(ben, ana)
@@ -81,9 +81,9 @@ def test_friends_connect_by_a_link_and_again_after_restarts(
         ana.kill()
         deliver(ana.start(), ben)
     with timed("post after a restart of both peers and both Tors"):
-        for each in (ana, ben, *(tor for _, tor in places)):
-            each.stop()
-        for each in (ana, ben, *(tor for _, tor in places)):
-            each.start()
+        for process in (ana, ben, *(tor for _, tor in places)):
+            process.stop()
+        for process in (ana, ben, *(tor for _, tor in places)):
+            process.start()
         deliver(ana, ben)
     assert [published_address(peer) for peer in (ana, ben)] == addresses

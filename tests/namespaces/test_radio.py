@@ -86,8 +86,8 @@ def test_a_post_a_private_message_and_an_answer_cross_two_hops(
         cleo.call("circles.join", circle)
         share_by_file(peers)
         anna.call("circles.admit", {"circle": circle, "people": [cleo.feed]})
-        asked = {"kind": "proposal", "title": "Share the generator", "circle": circle}
-        question = anna.call("polls.ask", asked)["id"]
+        request = {"kind": "proposal", "title": "Share the generator", "circle": circle}
+        question = anna.call("polls.ask", request)["id"]
         share_by_file(peers)
         for peer in peers:
             add_modem(peer, bitrate)
@@ -142,6 +142,6 @@ def test_a_station_catches_up_after_its_modem_restarts(tmp_path: Path, make_lich
         cleo.call("private.write", {"people": [anna.feed], "text": "The key is under the pot."})
         cross(cleo, bert)
         wait_until(lambda: "withheld" in str(modem_of(bert)), CROSSING_S_MAX, every_s=0.5)
-        assert {each["call"] for each in modem_of(bert)["stations"]} == {"N0CALL-7", ""}
+        assert {station["call"] for station in modem_of(bert)["stations"]} == {"N0CALL-7", ""}
         assert anna.received(cleo.feed) == bert.received(cleo.feed) - 1
         check_airtime(peers, modems)

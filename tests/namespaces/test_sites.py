@@ -38,8 +38,16 @@ RELEASED_SITE = re.sub(r"proxy_set_header (Upgrade|Connection) .*", "", SITE)
 class Computer(LichenPeer):
     """A peer whose commands also run in its house."""
 
-    def run(self, *words: str) -> list[Any]:
-        command = [*self._within, self.python, "-m", "lichen", *words, *self._settings, "--json"]
+    def run(self, *arguments: str) -> list[Any]:
+        command = [
+            *self._within,
+            self.python,
+            "-m",
+            "lichen",
+            *arguments,
+            *self._settings,
+            "--json",
+        ]
         done = subprocess.run(
             command, input="", capture_output=True, text=True, timeout=CALL_S_MAX, check=False
         )
@@ -56,7 +64,7 @@ class Computer(LichenPeer):
         wait_until(lambda: text.encode() in b"".join(self.source("groups.threads", group)))
 
     def failures(self) -> list[str | None]:
-        return [each["last_error"] for each in self.call("conn.addresses")]
+        return [entry["last_error"] for entry in self.call("conn.addresses")]
 
 
 class Street:
@@ -78,7 +86,7 @@ class Street:
     def point(self, name: str, ip: str) -> None:
         """Let a name lead to an address, for all computers."""
         self._names[name] = ip
-        lines = (f"{address} {each}\n" for each, address in self._names.items())
+        lines = (f"{address} {host_name}\n" for host_name, address in self._names.items())
         (self._folder / "hosts").write_text("".join(lines))
 
     def start(self, name: str, house: Home) -> Computer:
@@ -155,8 +163,8 @@ def test_members_chat_through_the_standby_after_the_host_is_killed(street: Stree
     assert_file_passes(eve, ana)
     dan = street.start_standby()
     fay = street.join(street.start("Fay", street.eves))
-    for each in dan, eve, fay:
-        each.wait_for(ana.call("getVectorClock"))
+    for member in dan, eve, fay:
+        member.wait_for(ana.call("getVectorClock"))
     assert dan.call("host.checkTakeOver", {"circle": "mill"})["hostAnswers"]
 
     ana.kill()

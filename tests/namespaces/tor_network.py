@@ -80,18 +80,20 @@ class Tor:
             self._process.kill()
             self._process.wait()
 
-    def make_authority(self, place: str, relay_port: int) -> str:
+    def make_authority(self, address: str, relay_port: int) -> str:
         """Create the keys of an authority, and return the line that tells others of it."""
         keys = self.folder / "keys"
         keys.mkdir(mode=0o700)
         program = debian.program("tor-gencert")
-        command = (program, "--create-identity-key", "-a", place, "--passphrase-fd", "0")
+        command = (program, "--create-identity-key", "-a", address, "--passphrase-fd", "0")
         subprocess.run(command, cwd=keys, input=b"\n", check=True, capture_output=True)
-        dummy = ("DirAuthority", f"a {place} {'f' * 40}")  # a test network must name one
+        dummy = ("DirAuthority", f"a {address} {'f' * 40}")  # a test network must name one
         subprocess.run((*self._command(), *dummy, "--hush", "--list-fingerprint"), check=True)
         (identity,) = re.findall(r"fingerprint (\w+)", (keys / "authority_certificate").read_text())
         name, fingerprint = (self.folder / "fingerprint").read_text().split()
-        return f"DirAuthority {name} orport={relay_port} v3ident={identity} {place} {fingerprint}\n"
+        return (
+            f"DirAuthority {name} orport={relay_port} v3ident={identity} {address} {fingerprint}\n"
+        )
 
     def _command(self) -> tuple[str, ...]:
         own = self.folder / "torrc"
@@ -118,14 +120,14 @@ def tor_network(servers: Machine, *machines: Machine) -> Iterator[list[Tor]]:
             if number < AUTHORITIES:
                 known += relay.make_authority(f"{servers.host}:{7000 + number}", 5000 + number)
                 relay.settings += AUTHORITY.format(port=7000 + number)
-        clients = [Tor(each, folder / each.host, CLIENT) for each in machines]
+        clients = [Tor(machine, folder / machine.host, CLIENT) for machine in machines]
         try:
-            for each in (*relays, *clients):
-                each.settings += known
-                each.start()
-            wait_until(lambda: all(each.is_online for each in clients), START_S_MAX)
+            for tor in (*relays, *clients):
+                tor.settings += known
+                tor.start()
+            wait_until(lambda: all(client.is_online for client in clients), START_S_MAX)
             yield clients
         finally:
-            for each in (*relays, *clients):
-                each.stop()
-                print(f"--- {each.folder.name}:\n{(each.folder / 'log').read_text()[-1500:]}")
+            for tor in (*relays, *clients):
+                tor.stop()
+                print(f"--- {tor.folder.name}:\n{(tor.folder / 'log').read_text()[-1500:]}")

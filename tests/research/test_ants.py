@@ -47,8 +47,8 @@ def narrow(rule: Rule, *, buffer: float = 50, flows: int = 1, seconds: int = 30)
 @pytest.mark.parametrize("rule", Rule)
 def test_what_is_sent_is_served_lost_or_still_waits(rule: Rule) -> None:
     done = narrow(rule, buffer=10)
-    kept = float(done.served.sum()) + done.lost + float(done.waiting[-1])
-    assert kept == pytest.approx(done.sent)
+    accounted_for = float(done.served.sum()) + done.lost + float(done.waiting[-1])
+    assert accounted_for == pytest.approx(done.sent)
     assert done.dropped.shape == done.waiting.shape
     assert done.dropped.sum() == pytest.approx(done.lost)
     assert done.sent.is_integer(), "no sender sends a part of a packet"

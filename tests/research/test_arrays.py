@@ -53,17 +53,17 @@ def test_flood_hears_at_the_distance(net: str, engine: Engine) -> None:
     other = nx.Graph(zip(graph.first.tolist(), graph.second.tolist(), strict=True))
     source = int(graph.first[0])
     hops = nx.single_source_shortest_path_length(other, source)
-    told = flood(graph, source, engine=engine)
-    assert list(told.reached_at) == np.bincount(list(hops.values())).tolist()
+    broadcast = flood(graph, source, engine=engine)
+    assert list(broadcast.reached_at) == np.bincount(list(hops.values())).tolist()
     degrees = sum(dict(other.degree(hops)).values())
-    assert told.sends == degrees - (len(hops) - 1)
+    assert broadcast.sends == degrees - (len(hops) - 1)
 
 
 def test_redundancy_of_a_regular_net_is_the_law() -> None:
-    told = flood(NETS["regular"], 0)
-    assert told.reached == 3000
-    assert told.sends == 2 * NETS["regular"].links - 2999
-    assert told.redundancy == pytest.approx(5 - 2, abs=0.01)
+    broadcast = flood(NETS["regular"], 0)
+    assert broadcast.reached == 3000
+    assert broadcast.sends == 2 * NETS["regular"].links - 2999
+    assert broadcast.redundancy == pytest.approx(5 - 2, abs=0.01)
     assert flood(tree(500), 0).redundancy == 0
 
 
@@ -73,18 +73,18 @@ def test_engines_agree_under_loss_and_crashes(net: str, loss: float) -> None:
     graph = NETS[net]
     is_gone = random_peers(graph, graph.peers // 4, ArrayRng(1, "gone"))
     is_gone[0] = False
-    told = [
+    broadcasts = [
         flood(graph, 0, loss=loss, is_gone=is_gone, rng=ArrayRng(1, "f"), engine=engine)
         for engine in Engine
     ]
-    assert told[0] == told[1]
-    assert told[0].reached <= (~is_gone).sum()
+    assert broadcasts[0] == broadcasts[1]
+    assert broadcasts[0].reached <= (~is_gone).sum()
 
 
 def test_hops_of_shares() -> None:
-    told = flood(ring(11), 0)
-    assert told.reached_at == (1, 2, 2, 2, 2, 2)
-    assert (told.hops_at(0.5), told.hops_at(0.99), told.hops_last) == (3, 5, 5)
+    broadcast = flood(ring(11), 0)
+    assert broadcast.reached_at == (1, 2, 2, 2, 2, 2)
+    assert (broadcast.hops_at(0.5), broadcast.hops_at(0.99), broadcast.hops_last) == (3, 5, 5)
 
 
 def test_two_peers_need_one_round_and_pull_is_no_faster_than_both() -> None:
@@ -98,17 +98,17 @@ def test_two_peers_need_one_round_and_pull_is_no_faster_than_both() -> None:
 
 def test_rumours_lose_fewer_peers_the_longer_they_last() -> None:
     for spread in (push_feedback, push_blind, pull_feedback):
-        found = [spread(300, k, 40, ArrayRng(1, spread.__name__, k)) for k in (1, 2, 3)]
-        assert found[0].residue > found[1].residue > found[2].residue
-        assert found[0].traffic < found[1].traffic < found[2].traffic
-    told = push_feedback(1000, 2, 100, ArrayRng(1, "law"))
-    assert told.residue == pytest.approx(math.exp(-told.traffic), rel=0.15)
+        rumours = [spread(300, k, 40, ArrayRng(1, spread.__name__, k)) for k in (1, 2, 3)]
+        assert rumours[0].residue > rumours[1].residue > rumours[2].residue
+        assert rumours[0].traffic < rumours[1].traffic < rumours[2].traffic
+    rumour = push_feedback(1000, 2, 100, ArrayRng(1, "law"))
+    assert rumour.residue == pytest.approx(math.exp(-rumour.traffic), rel=0.15)
 
 
 def test_one_coin_at_k_1_stops_after_one_push_each() -> None:
     # Everybody who hears pushes once: messages and hearers differ by the last, useless push.
-    told = push_blind(200, 1, 50, ArrayRng(1, "coin"))
-    assert told.traffic == pytest.approx(1 - told.residue, abs=1e-9)
+    rumour = push_blind(200, 1, 50, ArrayRng(1, "coin"))
+    assert rumour.traffic == pytest.approx(1 - rumour.residue, abs=1e-9)
 
 
 def test_greedy_routing_without_useful_long_links_walks_the_grid() -> None:
@@ -137,10 +137,10 @@ def test_repair_respects_the_number_of_links_and_links_no_dead_peer() -> None:
     "graph", [clique(40), ring(41), star(50), grid(12), NETS["parts"], NETS["hubs"]]
 )
 def test_leaders_are_apart_and_everybody_has_one(graph: Graph, schedule: Schedule) -> None:
-    made = elect(graph, schedule, ArrayRng(1, "mis"))
-    assert conflicts(graph, made.members) == 0
-    assert uncovered(graph, made.members) == 0
-    assert made.beeps >= made.members.sum()
+    election = elect(graph, schedule, ArrayRng(1, "mis"))
+    assert conflicts(graph, election.members) == 0
+    assert uncovered(graph, election.members) == 0
+    assert election.beeps >= election.members.sum()
 
 
 def test_faults_of_elections_are_seen() -> None:
@@ -153,9 +153,9 @@ def test_faults_of_elections_are_seen() -> None:
 
 def test_members_that_clash_heal() -> None:
     graph = NETS["regular"]
-    made = elect(graph, Schedule.FEEDBACK, ArrayRng(1, "loss"), loss=0.3)
-    assert conflicts(graph, made.members) > 0
-    joined_at = np.array(made.joined_at)
+    election = elect(graph, Schedule.FEEDBACK, ArrayRng(1, "loss"), loss=0.3)
+    assert conflicts(graph, election.members) > 0
+    joined_at = np.array(election.joined_at)
     epochs, members = heal(graph, joined_at, ArrayRng(1, "heal"), loss=0.3, epochs_max=50)
     assert 0 < epochs <= 50
     assert conflicts(graph, members) == 0
@@ -190,7 +190,7 @@ def test_rates_settle_where_the_law_says() -> None:
 
 def test_mould_finds_the_shortest_path() -> None:
     mazes = [maze(30, 70, ArrayRng(number, "maze")) for number in range(6)]
-    clear = [one for one in mazes if one.margin >= 0.05]
+    clear = [candidate for candidate in mazes if candidate.margin >= 0.05]
     assert len(clear) >= 3
     assert all(solve(clear, 30, 0.1, 1500))
 
@@ -248,15 +248,15 @@ def test_fairness_is_jains_index() -> None:
 def test_settled_sources_are_the_tree_of_shortest_delays() -> None:
     square = Graph(5, np.array([0, 0, 1, 2, 1]), np.array([1, 2, 3, 3, 2]))
     delays_s = np.where(np.repeat(np.arange(5), square.degrees) == 2, 1.0, 3.0)
-    told = settled(square, delays_s, 0, 0.5)
+    broadcast = settled(square, delays_s, 0, 0.5)
     # 0 tells 1 and 2 at once, both know at 3.5; 2 is the quicker one and tells 3 at 5.
-    assert told.at_s.tolist() == [0.0, 3.5, 3.5, 5.0, np.inf]
-    assert told.hops.tolist() == [0, 1, 1, 2, -1]
-    assert told.sends == 3
-    assert told.reached == 4
-    assert told.redundancy == 0.0
+    assert broadcast.at_s.tolist() == [0.0, 3.5, 3.5, 5.0, np.inf]
+    assert broadcast.hops.tolist() == [0, 1, 1, 2, -1]
+    assert broadcast.sends == 3
+    assert broadcast.reached == 4
+    assert broadcast.redundancy == 0.0
     # 1 and 2 note to each other, so do 1 and 3: nobody's note comes before the other's.
-    assert told.notes == 4
+    assert broadcast.notes == 4
 
 
 def test_a_note_is_omitted_if_the_other_side_noted_first() -> None:
@@ -265,6 +265,6 @@ def test_a_note_is_omitted_if_the_other_side_noted_first() -> None:
     is_slow = (speakers != 1) & (triangle.ends != 1)
     # Via 1 the message is in the log of 2 at 3.0; the note from 0 arrives at 5.0, or 2.7.
     for slow_s, notes in ((5.0, 2), (2.7, 1)):
-        told = settled(triangle, np.where(is_slow, slow_s, 1.0), 0, 0.5)
-        assert (told.hops.tolist(), told.at_s.tolist()) == ([0, 1, 2], [0.0, 1.5, 3.0])
-        assert (told.sends, told.notes) == (2, notes)
+        broadcast = settled(triangle, np.where(is_slow, slow_s, 1.0), 0, 0.5)
+        assert (broadcast.hops.tolist(), broadcast.at_s.tolist()) == ([0, 1, 2], [0.0, 1.5, 3.0])
+        assert (broadcast.sends, broadcast.notes) == (2, notes)

@@ -39,7 +39,7 @@ def test_every_experiment_is_explained() -> None:
         section = page[start : page.find("\n## ", start + 1)]
         assert "**The picture.**" in section
         assert f"lichen lab run {name}" in section or f"lichen lab sweep {name}" in section
-        known = {one.flag for one in experiment.parameters}
+        known = {parameter.flag for parameter in experiment.parameters}
         used = set(re.findall(r"--[a-z-]+", section)) - {"--out", "--seeds", "--report"}
         assert used <= known, name
 
@@ -47,12 +47,12 @@ def test_every_experiment_is_explained() -> None:
 def test_run_says_the_same_as_table_and_as_json(lichen: Lichen) -> None:
     command = ("lab", "run", "flood", "--peers", "500", "--seed", "7")
     ended = lichen(*command)
-    told = msgspec.json.decode(lichen(*command, "--json").out)
+    report = msgspec.json.decode(lichen(*command, "--json").out)
     assert ended.code == 0
-    assert told["parameters"]["peers"] == 500
-    assert told["seed"] == 7
-    assert f"hash {told['hash']}" in ended.out
-    assert re.search(f"copies sent in all +{told['results'][0]['sends']:,}", ended.out)
+    assert report["parameters"]["peers"] == 500
+    assert report["seed"] == 7
+    assert f"hash {report['hash']}" in ended.out
+    assert re.search(f"copies sent in all +{report['results'][0]['sends']:,}", ended.out)
 
 
 class _Links(HTMLParser):
@@ -149,8 +149,17 @@ def test_reproduce_prints_paper_ours_tolerance_and_pass(lichen: Lichen) -> None:
     command = ("lab", "reproduce", "stigmergy/traces", "beeps/threshold", "--jobs", "1")
     ended = lichen(*command)
     assert ended.code == 0
-    for word in ("figure", "paper", "ours", "tolerance", "pass", "4.33 [R]", "source:", "gate:"):
-        assert word in ended.out
+    for expected in (
+        "figure",
+        "paper",
+        "ours",
+        "tolerance",
+        "pass",
+        "4.33 [R]",
+        "source:",
+        "gate:",
+    ):
+        assert expected in ended.out
     assert "M remembered only" in ended.err
     assert "12 of 12 gates are met" in ended.err
     rows = [
@@ -199,10 +208,12 @@ def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
     assert re.search(r"each rule was checked:\n +\d+  \w", first.err)
     assert "nothing to shrink" not in first.err
     assert "nothing to shrink" in lichen("lab", "replay", "7", "--shrink").err
-    told, looks = map(msgspec.json.decode, lichen("lab", "replay", "7", "--json").out.splitlines())
+    report, looks = map(
+        msgspec.json.decode, lichen("lab", "replay", "7", "--json").out.splitlines()
+    )
     assert sum(looks["looks"].values()) > 100
-    assert told["trace_hash"] in first.out
-    assert told["plan"]["seed"] == told["seed"] == 7
+    assert report["trace_hash"] in first.out
+    assert report["plan"]["seed"] == report["seed"] == 7
 
 
 def test_runs_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> None:
@@ -210,8 +221,8 @@ def test_runs_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> No
     assert ended.code == 3
     assert "Nothing to check in any run:" in ended.err
     assert len(ended.out.splitlines()) == 2
-    told = msgspec.json.decode(lichen("lab", "replay", "1,2", "--json").out.splitlines()[-1])
-    assert all(name in ended.err for name in told["idle"])
+    report = msgspec.json.decode(lichen("lab", "replay", "1,2", "--json").out.splitlines()[-1])
+    assert all(name in ended.err for name in report["idle"])
 
 
 def test_a_violation_is_reported_and_its_plan_shrunk(

@@ -19,18 +19,18 @@ from lichen.research.rng import ArrayRng
 @pytest.mark.parametrize("graph", [clique(60), star(60), grid(20)])
 def test_leaders_are_apart_and_everybody_has_one(graph: Graph, drift: float) -> None:
     for seed in range(5):
-        made = elect_adrift(graph, drift, ArrayRng(seed, "drift"))
-        assert conflicts(graph, made.is_member) == 0
-        assert uncovered(graph, made.is_member) == 0
-        assert made.beeps >= made.is_member.sum()
+        election = elect_adrift(graph, drift, ArrayRng(seed, "drift"))
+        assert conflicts(graph, election.is_member) == 0
+        assert uncovered(graph, election.is_member) == 0
+        assert election.beeps >= election.is_member.sum()
 
 
 def test_late_beeps_must_count_for_the_next_slot() -> None:
     rng = ArrayRng(1, "late")
     graph = random_graph(4096, 4 * 4096, rng)
     clashes = [
-        conflicts(graph, elect_adrift(graph, 0.2, rng, is_late_kept=kept).is_member)
-        for kept in (True, False, False, False, False)
+        conflicts(graph, elect_adrift(graph, 0.2, rng, is_late_kept=is_late_kept).is_member)
+        for is_late_kept in (True, False, False, False, False)
     ]
     assert clashes[0] == 0 < sum(clashes)
 
@@ -50,9 +50,9 @@ def test_the_law_of_what_an_attack_leaves() -> None:
     whole = part_by_law(shares, 0.0)
     assert whole == pytest.approx(1 - np.exp(-4 * whole))
     assert part_by_law(shares, 0.3) == pytest.approx(0.4087, abs=0.0001)
-    made = nx.fast_gnp_random_graph(20_000, 4 / 20_000, seed=1)
-    hubs = sorted(made, key=lambda peer: -made.degree(peer))[:2000]
-    made.remove_nodes_from(hubs)
-    left = max(map(len, nx.connected_components(made))) / 20_000
+    graph = nx.fast_gnp_random_graph(20_000, 4 / 20_000, seed=1)
+    hubs = sorted(graph, key=lambda peer: -graph.degree(peer))[:2000]
+    graph.remove_nodes_from(hubs)
+    left = max(map(len, nx.connected_components(graph))) / 20_000
     assert part_by_law(shares, 0.1) == pytest.approx(left, abs=0.015)
     assert part_by_law(shares, 0.6) == pytest.approx(0.0, abs=1e-6)

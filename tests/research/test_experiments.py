@@ -50,7 +50,7 @@ def test_a_seed_determines_the_result(name: str) -> None:
     first, again, other = (perform(EXPERIMENTS[name], seed, SMALL[name]) for seed in (7, 7, 8))
     assert first.line() == again.line()
     assert first.hash != other.hash
-    assert set(first.parameters) == {one.name for one in EXPERIMENTS[name].parameters}
+    assert set(first.parameters) == {parameter.name for parameter in EXPERIMENTS[name].parameters}
 
 
 def test_a_newcomer_reads_the_nearest_people_long_before_all_is_there() -> None:
@@ -94,14 +94,14 @@ def test_nothing_depends_on_pythons_hash_seed() -> None:
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_parameters_say_what_they_are(name: str) -> None:
     experiment = EXPERIMENTS[name]
-    for one in experiment.parameters:
-        assert one.parse(str(one.default)) == one.default
-        assert one.words
-        with pytest.raises(ParameterError, match=one.flag):
-            one.parse("nan")
-        if not one.choices:
+    for parameter in experiment.parameters:
+        assert parameter.parse(str(parameter.default)) == parameter.default
+        assert parameter.words
+        with pytest.raises(ParameterError, match=parameter.flag):
+            parameter.parse("nan")
+        if not parameter.choices:
             with pytest.raises(ParameterError, match="between"):
-                one.parse("-1")
+                parameter.parse("-1")
 
 
 def test_hubs_fall_to_an_attack_and_sparse_nets_without_hubs_do_not() -> None:
@@ -194,7 +194,9 @@ def test_under_loss_beeps_clash_a_little_and_names_wait_for_the_dead() -> None:
 
 def test_a_tree_sends_least_and_loses_branches() -> None:
     rows = by(perform(BROADCAST, 1, {"peers": 500, "loss": 0.0, "gone": 0.1}).results, "way")
-    tree, flooding, pushing = (rows[way] for way in ("acknowledged tree", "flooding", "push-pull"))
+    tree, flooding, pushing = (
+        rows[method] for method in ("acknowledged tree", "flooding", "push-pull")
+    )
     assert number(tree, "reach") < 0.95
     assert number(flooding, "reach") == number(pushing, "reach") == 1
     assert number(pushing, "copies_each") < 1.5

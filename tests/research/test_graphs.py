@@ -93,12 +93,16 @@ def test_small_world_keeps_the_number_of_links() -> None:
     for rewired in (0.0, 0.01, 0.5, 1.0):
         assert small_world(200, 6, rewired, ArrayRng(1, "w")).links == 600
     nearest = ring(200, 6)
-    kept = small_world(200, 6, 0.1, ArrayRng(1, "w"))
-    same = np.isin(nearest.first * 200 + nearest.second, kept.first * 200 + kept.second).mean()
+    rewired_ring = small_world(200, 6, 0.1, ArrayRng(1, "w"))
+    same = np.isin(
+        nearest.first * 200 + nearest.second, rewired_ring.first * 200 + rewired_ring.second
+    ).mean()
     assert 0.85 < same < 0.95
     # Any link may be rewired, wherever it lies on the ring.
     left = np.isin(
-        nearest.first * 200 + nearest.second, kept.first * 200 + kept.second, invert=True
+        nearest.first * 200 + nearest.second,
+        rewired_ring.first * 200 + rewired_ring.second,
+        invert=True,
     )
     for quarter in np.array_split(left, 4):
         assert 0.02 < quarter.mean() < 0.2
@@ -159,8 +163,8 @@ def test_everybody_sees_the_same_plane_around(peers: int) -> None:
     places = np.arange(peers)
     for step, length in ((1, 1), (columns, 1), (columns + 1, 2**0.5), (peers - 1, 1), (0, 0)):
         assert plane.distance(places, (places + step) % peers) == pytest.approx(length)
-    ways = plane.distance(places, np.zeros(peers, dtype=np.int64))
-    assert ways.max() < 1.1 * (peers / 2) ** 0.5 + 1
+    distances = plane.distance(places, np.zeros(peers, dtype=np.int64))
+    assert distances.max() < 1.1 * (peers / 2) ** 0.5 + 1
     near = plane.near(4)
     assert set(near.degrees.tolist()) == {4}
     assert plane.length_each(near) == pytest.approx(2)

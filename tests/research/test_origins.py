@@ -62,9 +62,9 @@ def test_published_computes_only_tables_with_such_values(
     monkeypatch.setattr(
         "lichen.research.reproduce.jobs.reproduce", lambda names, *_: [(name, []) for name in names]
     )
-    shown = lichen("lab", "reproduce", "--published").out
-    assert "gossip/demers-1:" in shown
-    assert "gossip/demers-3:" not in shown
+    output = lichen("lab", "reproduce", "--published").out
+    assert "gossip/demers-1:" in output
+    assert "gossip/demers-3:" not in output
 
 
 def test_tables_without_published_values_do_not_pass(lichen: Lichen) -> None:

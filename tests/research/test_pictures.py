@@ -41,12 +41,12 @@ def test_feeding_all_pairs_at_once_is_the_mean_of_feeding_each() -> None:
     mesh = slime.Mesh(slime.strewn(30, rng), 4, 2.0, rng)
     tubes = 0.5 + rng.fractions(len(mesh.lengths))
     conductance = tubes / mesh.lengths
-    each = []
+    growths = []
     for source, sink in itertools.combinations(mesh.cities, 2):
         pressure = slime._Pressures(mesh).solve(conductance, source, sink, 3.0)
         carried = abs(conductance * (pressure[mesh.first] - pressure[mesh.second])) ** GAMMA
-        each.append(carried / (1 + carried))
-    assert mean_growth(mesh, tubes, 3.0) == pytest.approx(np.mean(each, axis=0), abs=1e-6)
+        growths.append(carried / (1 + carried))
+    assert mean_growth(mesh, tubes, 3.0) == pytest.approx(np.mean(growths, axis=0), abs=1e-6)
 
 
 def test_more_food_keeps_more_tubes_and_spare_paths() -> None:
@@ -63,9 +63,9 @@ def test_a_starved_mould_is_not_called_a_network() -> None:
 
 
 def test_ants_queue_less_alone_and_lose_more_in_a_crowd() -> None:
-    found = means([perform(ANTS, 2, {})], "rule", "queue", "lost_in_crowd")
-    assert found["ants"][0] < found["TCP"][0] / 3
-    assert found["ants"][1] > 1 / 3 > 3 * found["TCP"][1]
+    by_rule = means([perform(ANTS, 2, {})], "rule", "queue", "lost_in_crowd")
+    assert by_rule["ants"][0] < by_rule["TCP"][0] / 3
+    assert by_rule["ants"][1] > 1 / 3 > 3 * by_rule["TCP"][1]
 
 
 @pytest.mark.parametrize(("name", "field"), [("slime", "journey_ratio"), ("ants", "utilisation")])
@@ -76,14 +76,14 @@ def test_a_run_writes_a_picture_and_three_sentences(
     command = ("lab", "run", name, EXPERIMENTS[name].size.flag, "200")
     ended = lichen(*command)
     picture = (tmp_path / f"{name}.svg").read_bytes()
-    said = " ".join(ended.out.split())
+    output = " ".join(ended.out.split())
     assert (ended.code, ended.err) == (0, f"Pictures: {name}.svg\n")
-    assert len(said.split(". ")) == 3
+    assert len(output.split(". ")) == 3
     drawn = " ".join(" ".join(ET.fromstring(picture).itertext()).split())
-    assert said in drawn
+    assert output in drawn
     assert "scripted" in drawn
     row = msgspec.json.decode(lichen(*command, "--json").out)["results"][0]
-    assert f"{100 * row[field]:.0f} %" in said
+    assert f"{100 * row[field]:.0f} %" in output
     assert [file.read_bytes() for file in tmp_path.iterdir()] == [picture]
 
 
@@ -109,21 +109,23 @@ def test_show_opens_one_page_with_four_models(
     assert opened == [tmp_path / "lab.html"]
     assert (ended.code, msgspec.json.decode(ended.out)) == (0, {"path": str(opened[0])})
     sections = opened[0].read_text("utf-8").split("<section>")[1:]
-    for section, word in zip(sections, ("GeoNames", "TCP", "long links", "robust"), strict=True):
-        assert word in section
+    for section, expected in zip(
+        sections, ("GeoNames", "TCP", "long links", "robust"), strict=True
+    ):
+        assert expected in section
         assert "<svg" in section
 
 
 def test_a_wide_table_is_split_to_fit(lichen: Lichen, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "70")
-    said = lichen("lab", "run", "topology", "--peers", "50", "--cost", "equal").out
-    assert max(map(len, said.splitlines())) <= 70
-    assert "".join(re.findall(r"(?m)^robustness  .*", said)).count("%") == 8
+    output = lichen("lab", "run", "topology", "--peers", "50", "--cost", "equal").out
+    assert max(map(len, output.splitlines())) <= 70
+    assert "".join(re.findall(r"(?m)^robustness  .*", output)).count("%") == 8
 
 
 def swept(name: str, **grid: list[Any]) -> list[Run]:
     experiment = EXPERIMENTS[name]
-    return [perform(experiment, one.seed, one.values) for one in plan(experiment, [1, 2], grid)]
+    return [perform(experiment, task.seed, task.values) for task in plan(experiment, [1, 2], grid)]
 
 
 def test_a_sweep_has_all_values_in_one_chart() -> None:

@@ -115,11 +115,13 @@ def test_labels_are_shown_in_words(name: str) -> None:
 
 def test_a_law_compared_with_itself_is_no_published_value() -> None:
     figures = load("small_world/threshold").figures
-    assert {each.origin for each in figures if "from degrees" in each.label} == {Origin.OWN}
+    assert {figure.origin for figure in figures if "from degrees" in figure.label} == {Origin.OWN}
 
 
 def test_the_manual_counts_the_values_of_each_origin() -> None:
-    counts = Counter(each.origin for name in NAMES for each in load(name).figures if each.gate)
+    counts = Counter(
+        figure.origin for name in NAMES for figure in load(name).figures if figure.gate
+    )
     manual = MANUAL.read_text(encoding="utf-8")
     for origin in Origin:
         assert f"| `{origin}` | {counts[origin]} |" in manual

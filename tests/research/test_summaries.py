@@ -47,8 +47,8 @@ def test_the_small_world_is_praised_only_where_it_wins() -> None:
 
 
 def test_networks_that_never_deliver_are_named() -> None:
-    said = plain(topology(tree=(None, 0.3, 1.0), small_world=(11.0, 0.9, 6.0)))
-    assert "never reaches 90 % of the peers in: tree." in said
+    text = plain(topology(tree=(None, 0.3, 1.0), small_world=(11.0, 0.9, 6.0)))
+    assert "never reaches 90 % of the peers in: tree." in text
     nobody = plain(topology(tree=(None, 0.3, 1.0), small_world=(None, 0.9, 6.0)))
     assert "never reaches 90 % of the peers in: tree and small world." in nobody
     assert "Best" not in nobody
@@ -108,8 +108,8 @@ def test_every_summary_is_translated() -> None:
     wins = [
         topology(regular=(18.0, 0.7, 17.0), small_world=(11.0, 0.9, 6.0), tree=(None, 0.1, 1.0))
     ]
-    said = summary(wins, GERMAN)
-    assert "aus beidem: kleine Welt (11 Runden, Robustheit 90" in said
-    assert "nie 90 % der Peers bei: Baum." in said
+    text = summary(wins, GERMAN)
+    assert "aus beidem: kleine Welt (11 Runden, Robustheit 90" in text
+    assert "nie 90 % der Peers bei: Baum." in text
     quiet = summary([perform(EXPERIMENTS["election"], 1, {"peers": 100})], GERMAN)
     assert quiet.endswith("endet jede Art ohne Fehler.")

@@ -55,8 +55,8 @@ def test_a_plan_has_every_run_once() -> None:
 def test_finished_runs_are_not_made_again_and_order_does_not_matter(tmp_path: Path) -> None:
     tasks = plan(FLOOD, [1, 2], {"peers": PEERS})
     results = Results(tmp_path / "a")
-    made = list(sweep(tasks, results, 2))
-    assert len(made) == 4
+    runs = list(sweep(tasks, results, 2))
+    assert len(runs) == 4
     results.put_in_order()
     whole = lines(tmp_path / "a")
     other = Results(tmp_path / "b")
@@ -139,17 +139,17 @@ def test_an_interrupted_sweep_keeps_what_is_done_and_goes_on(tmp_path: Path) -> 
                 break
             time.sleep(0.1)
         os.killpg(started.pid, signal.SIGINT)
-        _out, said = started.communicate(timeout=60)
+        _out, stderr = started.communicate(timeout=60)
     assert started.returncode == 130
-    assert b"run the same command again to continue" in said
-    kept = [msgspec.json.decode(line, type=Run) for line in lines(tmp_path)]
-    assert 0 < len(kept) < 4000
-    some = ",".join(str(run.seed) for run in kept[:3]) + ",5000"
+    assert b"run the same command again to continue" in stderr
+    saved_runs = [msgspec.json.decode(line, type=Run) for line in lines(tmp_path)]
+    assert 0 < len(saved_runs) < 4000
+    some = ",".join(str(run.seed) for run in saved_runs[:3]) + ",5000"
     done = subprocess.run(
         [*command, "--seeds", some, "--jobs", "1", "--json"], capture_output=True, check=True
     )
-    assert len(done.stdout.splitlines()) == len(kept[:3]) + 1
-    assert len(lines(tmp_path)) == len(kept) + 1
+    assert len(done.stdout.splitlines()) == len(saved_runs[:3]) + 1
+    assert len(lines(tmp_path)) == len(saved_runs) + 1
 
 
 @pytest.mark.real_start

@@ -25,8 +25,8 @@ def python(*arguments: str | Path) -> str:
 
 def test_the_public_names_are_the_saved_ones() -> None:
     command = [sys.executable, ROOT / "docs" / "sdk_page.py"]
-    found = forking.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
-    assert found == SAVED, "If that is meant: python docs/sdk_page.py > tests/sdk/public.txt"
+    listing = forking.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+    assert listing == SAVED, "If that is meant: python docs/sdk_page.py > tests/sdk/public.txt"
 
 
 def test_no_public_name_is_a_released_alias() -> None:
@@ -50,7 +50,7 @@ def test_the_reference_describes_every_name_and_method() -> None:
 def test_a_module_has_the_names_of_its_stub(name: str) -> None:
     module = import_module(name)
     imports = ast.parse(Path(f"{module.__file__}i").read_text("utf-8")).body
-    offered = [(each.asname, node.module, each.name) for node in imports for each in node.names]
+    offered = [(alias.asname, node.module, alias.name) for node in imports for alias in node.names]
     assert module.__all__ == dir(module) == sorted(alias for alias, _home, _name in offered)
     for alias, home, original in offered:
         assert getattr(module, alias) is getattr(import_module(home), original)

@@ -26,7 +26,7 @@ def test_methods_pages_and_commands_reach_the_same_peer() -> None:
         assert posted.returncode == 0, posted.stderr
         key = json.loads(posted.stdout)["message"]["key"]
         assert ana.call("get", key)["content"]["text"] == "From the terminal"
-        assert [each["key"] for each in ana.call("createLogStream")] == [key]
+        assert [message["key"] for message in ana.call("createLogStream")] == [key]
         assert ana.get("/nothing-here").status == 404
         sent = ana.post("/gatherings/new", {"title": "Picnic", "start": "2040-05-01T10:00"})
         assert (sent.status, sent.path.startswith("/gatherings/")) == (200, True)
@@ -81,7 +81,7 @@ def test_a_private_message_is_folded_only_by_its_recipients() -> None:
     with peers(3, apps=[app]) as (ana, bo, cleo):
         stored = ana.publish({"type": "trial", "name": "Secret", "recps": [ana.id, bo.id]})
         assert b"Secret" not in stored.data
-        assert [each.call("trial") for each in (bo, ana, cleo)] == [["Secret"], ["Secret"], []]
+        assert [peer.call("trial") for peer in (bo, ana, cleo)] == [["Secret"], ["Secret"], []]
 
 
 def test_messages_of_an_offline_peer_are_passed_on() -> None:
@@ -125,7 +125,7 @@ def test_the_work_of_all_apps_runs_and_ends() -> None:
 
     apps = [App(name, "lichen.sdk", work=partial(work, name)) for name in "abc"]
     with peers(apps=apps) as both:
-        assert running == {(name, each.id) for name in "abc" for each in both}
+        assert running == {(name, peer.id) for name in "abc" for peer in both}
     assert running == set()
 
 

@@ -7,19 +7,21 @@ from pathlib import Path
 
 
 def contains(node: ast.AST, *kinds: type[ast.AST]) -> bool:
-    return any(isinstance(each, kinds) for each in ast.walk(node))
+    return any(isinstance(child, kinds) for child in ast.walk(node))
 
 
 def must_be_one_step(targets: ast.Tuple, values: ast.Tuple) -> bool:
     """Return whether separate assignments could give another result."""
-    if contains(values, ast.Await) or any(isinstance(each, ast.Starred) for each in values.elts):
+    if contains(values, ast.Await) or any(
+        isinstance(element, ast.Starred) for element in values.elts
+    ):
         return True
     written = {
-        ast.unparse(each)
-        for each in ast.walk(targets)
-        if isinstance(getattr(each, "ctx", None), ast.Store)
+        ast.unparse(target)
+        for target in ast.walk(targets)
+        if isinstance(getattr(target, "ctx", None), ast.Store)
     }
-    if any(ast.unparse(each) in written for each in ast.walk(values)):
+    if any(ast.unparse(node) in written for node in ast.walk(values)):
         return True
     return any(
         contains(target, ast.Attribute, ast.Subscript) and contains(later, ast.Call)
@@ -31,9 +33,9 @@ def must_be_one_step(targets: ast.Tuple, values: ast.Tuple) -> bool:
 def statements(node: ast.AST) -> Iterator[ast.AST]:
     """Walk a tree without its expressions, which are most of it."""
     for block in ("body", "handlers", "cases", "orelse", "finalbody"):
-        for each in getattr(node, block, ()):
-            yield each
-            yield from statements(each)
+        for statement in getattr(node, block, ()):
+            yield statement
+            yield from statements(statement)
 
 
 def divisible_lines(source: str) -> Iterator[int]:

@@ -20,22 +20,22 @@ LOOK_S = 0.03
 def until[Found](look: Callable[[], Found | None]) -> Found:
     """Repeat a call, during which the peers run, until it returns something."""
     end = time.monotonic() + 60
-    while not (found := look()):
+    while not (outcome := look()):
         assert time.monotonic() < end, "it did not happen"
         time.sleep(LOOK_S)
-    return found
+    return outcome
 
 
 def found_circle(
     steward: RunningPeer, *members: RunningPeer, name: str = "Mill Lane", is_private: bool = False
 ) -> MsgId:
     """Found a circle, and wait until everybody is a member."""
-    invited = [each.id for each in members] if is_private else []
+    invited = [member.id for member in members] if is_private else []
     key = steward.call(api.Create(name, is_private, people=[*invited])).id
-    for each in members:
+    for member in members:
         if is_private:
-            each.call("groups.accept", {"group": steward.call(api.GetCircle(key)).group})
-        each.call(api.Join(key))
+            member.call("groups.accept", {"group": steward.call(api.GetCircle(key)).group})
+        member.call(api.Join(key))
     if not is_private:
         steward.call(api.Admit(key, everybody=True))
     until(lambda: steward.call(api.GetCircle(key)).member_count == 1 + len(members))
@@ -64,13 +64,13 @@ def poll(peer: RunningPeer, key: str) -> api.PollDetails:
 
 def verdict(peer: RunningPeer, key: str) -> tuple[str, tuple[int, ...]]:
     """Wait for the verdict of a question."""
-    found = until(lambda: poll(peer, key).verdict)
-    return found.name, found.choices
+    poll_verdict = until(lambda: poll(peer, key).verdict)
+    return poll_verdict.name, poll_verdict.choices
 
 
 def notes(peer: RunningPeer, key: str) -> set[str]:
     """Return the codes of a question's notes."""
-    return {each.code for each in poll(peer, key).notes}
+    return {note.code for note in poll(peer, key).notes}
 
 
 def text_of(response: Response) -> str:
@@ -81,8 +81,8 @@ def text_of(response: Response) -> str:
 
 
 @contextmanager
-def refused(words: str) -> Iterator[None]:
+def refused(expected_text: str) -> Iterator[None]:
     """Expect an error with these words in its message or hint."""
     with pytest.raises(ApiError) as caught:
         yield
-    assert words in f"{caught.value.message} {caught.value.hint}"
+    assert expected_text in f"{caught.value.message} {caught.value.hint}"

@@ -15,7 +15,7 @@ def damaged(target: str) -> list[str]:
     first, slash, rest = target[1:].replace("?", "/?").partition("/")
     return [
         *(target + end for end in (*ENDS, *ENCODED_ENDS, *TRACKING)),
-        *(target[:-3] + each + target[-3:] for each in BREAKS),
+        *(target[:-3] + insertion + target[-3:] for insertion in BREAKS),
         target.replace("/", "//"),
         f"/{first.title()}{slash}{rest}",
     ]

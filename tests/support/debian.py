@@ -42,8 +42,8 @@ def find(name: str) -> str | None:
 @cache
 def program(name: str) -> str:
     """Return the path of the machine's program, or of a script that runs Debian's."""
-    if found := find(name):
-        return found
+    if path := find(name):
+        return path
     root = FOLDER / package_of(name)
     script = root / name
     root.mkdir(parents=True, exist_ok=True)
@@ -58,7 +58,7 @@ def program(name: str) -> str:
 
 
 def may_change_system() -> bool:
-    """Return whether this is root on Debian, either in CI or with the request to install."""
+    """Return whether the process is root on Debian, and is in CI or asked to install."""
     is_asked = any(os.environ.get(name, "").lower() in {"1", "true"} for name in ("CI", REQUEST))
     return is_asked and shutil.which("apt-get") is not None and os.geteuid() == 0
 

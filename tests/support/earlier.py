@@ -19,7 +19,7 @@ async def settle(site: Any) -> None:
     """Wait until the log is folded with all keys: an earlier one, and then those of its groups."""
     memberships = site.service.groups.memberships
     for _ in range(2):
-        names = [each.name for each in memberships.private.views.progress()]
+        names = [view.name for view in memberships.private.views.progress()]
         await asyncio.wrap_future(site.service.store.wait_folded(*names))
         memberships.refresh()
         await memberships.caught_up()

@@ -92,7 +92,7 @@ def check_plan(seed: int) -> None:
         if uneven and uneven <= people.present:
             assert len(plan) < len(uneven), seed
         leavers = {*people.person_by_key.values()} - people.present
-        if not any(_owed(debts, unit, one, other) for one in leavers for other in leavers):
+        if not any(_owed(debts, unit, leaver, other) for leaver in leavers for other in leavers):
             for (debtor, creditor), amount in plan.items():
                 if leavers & {debtor, creditor}:
                     assert amount <= _owed(debts, unit, debtor, creditor), seed

@@ -23,7 +23,7 @@ async def run_lichen(service: Service, *arguments: str) -> subprocess.CompletedP
     return await asyncio.to_thread(forking.run, command, **options)
 
 
-async def reported(street: Street, words: str, remedy: str = "") -> set[str]:
+async def reported(street: Street, problem_text: str, remedy: str = "") -> set[str]:
     """Return the places that report a problem with its remedy. Home has a link instead of that."""
     health = await street.ask(GetHealth())
     reports = {
@@ -33,10 +33,10 @@ async def reported(street: Street, words: str, remedy: str = "") -> set[str]:
     }
     places = {
         place
-        for place, found in reports.items()
-        if any(words in each.words and remedy in each.remedy for each in found)
+        for place, problems in reports.items()
+        if any(problem_text in problem.words and remedy in problem.remedy for problem in problems)
     }
     async with street.browser() as browser:
-        if words in await told_on_home(browser):
+        if problem_text in await told_on_home(browser):
             places.add("home")
     return places

@@ -141,7 +141,7 @@ class Running:
     async def sync(self) -> None:
         feed = generate_identity(self._step.seed).id
         log = self._service.store.log
-        batch = [RawMessage(feed, *each) for each in enumerate(self._step.messages, 1)]
+        batch = [RawMessage(feed, *numbered) for numbered in enumerate(self._step.messages, 1)]
         await self._service.context.ingest(batch[log.received(feed) :], verifies_all=True)
         await self._host.check()
         if (member := await self._member()) and (peer := member.service):

@@ -159,8 +159,8 @@ async def open_street(
         )
         street = Street(service, until, stack)
         await service.publish([{"type": "about", "about": service.keyring.id, "name": name}])
-        made = await street.call("circles.create", {"name": "Mill Lane", "private": True})
-        street.circle = made["id"]
+        circle = await street.call("circles.create", {"name": "Mill Lane", "private": True})
+        street.circle = circle["id"]
         domain = "localhost" if is_dialled else "room.test"
         address = own_address(folder, f"{name.lower()}.{domain}", port)
         request = api.HostOnWifi(port=port) if is_on_wifi else api.StartHosting(address)

@@ -17,7 +17,7 @@ OWNER, *FRIENDS = (generate_identity(bytes([number]) * 32) for number in range(4
 
 def answers_to(request: str, owner: Identity = OWNER, threshold: int = 3) -> list[str]:
     """Give a new set to the five friends, and return the answer of each."""
-    contents: list[Any] = make_shares(owner, [each.id for each in FRIENDS], threshold)
+    contents: list[Any] = make_shares(owner, [friend.id for friend in FRIENDS], threshold)
     return [
         ShareRequest.parse(request).answer(
             Keyring(friend, b""),
@@ -35,9 +35,11 @@ async def carry(*services: Any) -> None:
             feed = author.keyring.id
             log = author.store.log
             numbers = range(reader.store.log.received(feed) + 1, log.received(feed) + 1)
-            if batch := [RawMessage(feed, each, log.at(feed, each).data) for each in numbers]:
+            if batch := [
+                RawMessage(feed, sequence, log.at(feed, sequence).data) for sequence in numbers
+            ]:
                 await reader.context.ingest(batch, verifies_all=True)
-        names = [each.name for each in reader.store.views.progress()]
+        names = [view.name for view in reader.store.views.progress()]
         await asyncio.wrap_future(reader.store.wait_folded(*names))
 
 
@@ -50,6 +52,8 @@ async def unguard(*services: Any) -> None:
 async def befriend(owner: Any, *friends: Any) -> None:
     """Let a peer and each of some others follow each other."""
     for friend in friends:
-        for one, other in (owner, friend), (friend, owner):
-            await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+        for follower, followed in (owner, friend), (friend, owner):
+            await follower.publish(
+                [{"type": "contact", "contact": followed.keyring.id, "following": True}]
+            )
     await carry(owner, *friends)

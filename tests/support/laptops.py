@@ -23,8 +23,8 @@ def circle_at(computer: Street) -> Any:
     return computer.service.peer_for("").circles.get(computer.circle)
 
 
-def is_connected(one: Street, other: Street) -> bool:
-    return feed_of(other) in one.service.peer_for("").neighbours()
+def is_connected(computer: Street, other: Street) -> bool:
+    return feed_of(other) in computer.service.peer_for("").neighbours()
 
 
 def has_all_of(holder: Street, author: Any) -> bool:
@@ -34,7 +34,7 @@ def has_all_of(holder: Street, author: Any) -> bool:
 
 
 def failures(computer: Street) -> set[str | None]:
-    return {each.last_error for each in computer.service.shell.core.snapshot().addresses}
+    return {address.last_error for address in computer.service.shell.core.snapshot().addresses}
 
 
 class Laptops:
@@ -57,8 +57,8 @@ class Laptops:
         try:
             yield self
         finally:
-            for each in reversed([*self._running]):
-                await self.stop(each)
+            for computer in reversed([*self._running]):
+                await self.stop(computer)
 
     async def start(self, name: str, identity: Identity | None = None) -> Street:
         stack = AsyncExitStack()

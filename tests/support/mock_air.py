@@ -50,15 +50,15 @@ class Air:
 
     def sequences(self, feed: Any) -> set[int]:
         """Return the sequences of a feed that clients have sent or named."""
-        parsed = [frames.parse_frame(kiss.split_header(each)[0]) for each in self.sent[:]]
-        bodies = [each.body for each in parsed if each]
-        named = [x for each in bodies for x in (each if isinstance(each, tuple) else [each])]
-        return {each.sequence for each in named if each.tag == frames.tag_of(feed)}
+        parsed = [frames.parse_frame(kiss.split_header(packet)[0]) for packet in self.sent[:]]
+        bodies = [frame.body for frame in parsed if frame]
+        parts = [part for body in bodies for part in (body if isinstance(body, tuple) else [body])]
+        return {part.sequence for part in parts if part.tag == frames.tag_of(feed)}
 
     def close(self) -> None:
-        for each in (self._server, *self.clients):
+        for stream in (self._server, *self.clients):
             with suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
+                stream.shutdown(socket.SHUT_RDWR)
         self._server.close()
 
     def _accept(self) -> None:

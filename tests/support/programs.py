@@ -11,7 +11,7 @@ from lichen.wire.events import Ready
 
 
 class Program:
-    """It sends as fast as it can, and reads only on request."""
+    """A client of the local API that sends as fast as it can, and reads only on request."""
 
     def __init__(self, home: Home, stream: socket.socket) -> None:
         self.connection, _ = find_dial(home.socket)

@@ -9,24 +9,24 @@ MAIN = "refs/heads/main"
 
 
 async def offer(
-    made: Any, author: Any, base: str = "main", text: str = "Take it"
+    project: Any, author: Any, base: str = "main", text: str = "Take it"
 ) -> tuple[str, str]:
     """Receive somebody's request for a new commit on their branch ``fix``; return id and commit."""
-    commit = made.work.commit("Offer", {"offer": text})
-    await made.push_as(author, {"refs/heads/fix": commit})
-    repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+    commit = project.work.commit("Offer", {"offer": text})
+    await project.push_as(author, {"refs/heads/fix": commit})
+    repos = dict.fromkeys(("project", "head_repo"), project.repo.id)
     key = author.write(type="pull-request", branch=base, head_branch="fix", text=text, **repos)
-    await made.site.receive(author)
+    await project.site.receive(author)
     return key, commit
 
 
-async def change_as(made: Any, author: Any, key: str, **change: Any) -> None:
+async def change_as(project: Any, author: Any, key: str, **change: Any) -> None:
     """Receive somebody's change of an issue, which they made knowing all of its events."""
-    after = [event.id for event in (await issue_of(made, key)).events]
+    after = [event.id for event in (await issue_of(project, key)).events]
     author.write(type="issue-edit", issues=[{"link": key, "branch": after, **change}])
-    await made.site.receive(author)
+    await project.site.receive(author)
 
 
-async def issue_of(made: Any, key: str) -> Issue:
+async def issue_of(project: Any, key: str) -> Issue:
     """Return the present state of an issue."""
-    return await queries.open_issue(made.peer, key)
+    return await queries.open_issue(project.peer, key)

@@ -85,18 +85,18 @@ class PushService(ThreadingHTTPServer):
 
     def _verify(self, authorization: str) -> None:
         """Check a VAPID header (RFC 8292)."""
-        found = re.fullmatch(r"vapid t=([\w-]+\.([\w-]+))\.([\w-]+), k=([\w-]+)", authorization)
-        assert found, authorization
-        claims, signature, point = map(_decode, found.groups()[1:])
+        match = re.fullmatch(r"vapid t=([\w-]+\.([\w-]+))\.([\w-]+), k=([\w-]+)", authorization)
+        assert match, authorization
+        claims, signature, point = map(_decode, match.groups()[1:])
         der = utils.encode_dss_signature(*map(int.from_bytes, (signature[:32], signature[32:])))
         key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), point)
-        key.verify(der, found[1].encode(), ec.ECDSA(SHA256()))
-        said = json.loads(claims)
+        key.verify(der, match[1].encode(), ec.ECDSA(SHA256()))
+        claim_values = json.loads(claims)
         own = urlsplit(self.origin)
-        assert said["aud"] == f"{own.scheme}://{own.hostname}"  # real services name no port
-        assert time.time() < said["exp"] <= time.time() + 86_400
-        assert said["sub"].startswith("mailto:")
-        self.sender_key = found[4]
+        assert claim_values["aud"] == f"{own.scheme}://{own.hostname}"  # real services name no port
+        assert time.time() < claim_values["exp"] <= time.time() + 86_400
+        assert claim_values["sub"].startswith("mailto:")
+        self.sender_key = match[4]
 
 
 class _Handler(BaseHTTPRequestHandler):

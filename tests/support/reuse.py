@@ -68,7 +68,10 @@ def _copy_empty_databases(folder: Path) -> None:
         return folder / hashlib.sha256(repr(tables).encode()).hexdigest()
 
     def open_views(opener: Opener) -> apsw.Connection:
-        views = [(each.view.name, each.view.version, each.view.schema) for each in opener._cursors]
+        views = [
+            (cursor.view.name, cursor.view.version, cursor.view.schema)
+            for cursor in opener._cursors
+        ]
         page_bytes = page_bytes_at(opener._path, VIEWS_SCHEMA)
         return _open_copy(opener._path, empty(page_bytes, *views), lambda: _open_views(opener))
 

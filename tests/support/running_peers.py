@@ -45,11 +45,11 @@ def until() -> Callable[..., Any]:
     async def wait(is_so: Callable[[], Any]) -> Any:
         deadline = time.monotonic() + WAIT_S_MAX
         while True:
-            found = is_so()
-            if asyncio.iscoroutine(found):
-                found = await found
-            if found:
-                return found
+            outcome = is_so()
+            if asyncio.iscoroutine(outcome):
+                outcome = await outcome
+            if outcome:
+                return outcome
             assert time.monotonic() < deadline, f"in vain: {is_so}"
             await asyncio.sleep(0.01)
 
@@ -103,11 +103,13 @@ def open_calls(tmp_path: Path) -> OpenClient:
 def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
     """Let one peer dial another, and wait until both are connected."""
 
-    async def connect(one: Service, other: Service) -> None:
-        client = OfflineClient(one)
+    async def connect(caller: Service, other: Service) -> None:
+        client = OfflineClient(caller)
         assert other.listeners is not None
         await client.call("conn.connect", other.listeners.addresses()[0])
-        await until(lambda: one.keyring.id in {p.peer for p in other.shell.core.snapshot().peers})
+        await until(
+            lambda: caller.keyring.id in {p.peer for p in other.shell.core.snapshot().peers}
+        )
 
     return connect
 
@@ -153,7 +155,7 @@ def ask_to_stop(process: subprocess.Popen[Any]) -> None:
     while process.poll() is None:
         assert time.monotonic() < deadline, "it does not end"
         windows: list[int] = []
-        win32gui.EnumWindows(lambda window, found: found.append(window), windows)
+        win32gui.EnumWindows(lambda window, handles: handles.append(window), windows)
         for window in windows:
             _thread, pid = win32process.GetWindowThreadProcessId(window)
             if pid == process.pid and win32gui.GetWindowText(window) == "Lichen":
@@ -180,11 +182,11 @@ class Process:
     def wait_started(self) -> Process:
         """Wait for the line with its addresses."""
         deadline = time.monotonic() + WAIT_S_MAX
-        while b"\n" not in (told := self.out.read_bytes()):
+        while b"\n" not in (output := self.out.read_bytes()):
             assert self.popen.poll() is None, self.err.read_text("utf-8")
             assert time.monotonic() < deadline, "it does not start"
             time.sleep(0.01)
-        self.started = json.loads(told.splitlines()[0])
+        self.started = json.loads(output.splitlines()[0])
         return self
 
     @property
@@ -217,5 +219,5 @@ def start(tmp_path: Path) -> Iterator[Callable[..., Process]]:
         return started[-1].wait_started()
 
     yield start_it
-    for each in started:
-        each.end()
+    for process in started:
+        process.end()

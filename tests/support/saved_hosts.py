@@ -112,20 +112,20 @@ class SavedHost:
 
 def restored(home: Path) -> dict[str, tuple[str, int | None]]:
     """Return the state and the own sequence of each unconfirmed member."""
-    found = {}
+    by_name = {}
     for folder in records.member_folders(home):
         record = records.read_record(folder)
         log = folder / "log.db"
         key = load_identity(Home(folder))
         assert key is not None
         assert key.id == record.feed
-        assert record.name not in found
+        assert record.name not in by_name
         if record.is_unconfirmed:
-            found[record.name] = (
+            by_name[record.name] = (
                 record.state,
                 read_facts(log).own_sequence if log.exists() else None,
             )
-    return found
+    return by_name
 
 
 def damage(file: Path) -> None:
@@ -153,9 +153,10 @@ def kills(folder: Path) -> Iterator[list[Path]]:
 
 async def receive(service: Service, source: Service, feed: FeedId) -> None:
     """Give a peer what another has of a feed."""
-    found = source.store.log.run(feed, 1, source.store.log.received(feed), 1 << 30)
+    messages = source.store.log.run(feed, 1, source.store.log.received(feed), 1 << 30)
     await service.context.ingest(
-        [RawMessage(each.feed, each.sequence, each.data) for each in found], verifies_all=True
+        [RawMessage(message.feed, message.sequence, message.data) for message in messages],
+        verifies_all=True,
     )
 
 

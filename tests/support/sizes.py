@@ -40,8 +40,8 @@ def sliced[Case](cases: Sequence[Case], parts: int, shift: int = 0) -> Sequence[
     return sized(cases[(SLICE + shift) % parts :: parts], cases)
 
 
-def crossed(one: Sequence[object], other: Sequence[object]) -> list[tuple[object, object]]:
+def crossed(first: Sequence[object], second: Sequence[object]) -> list[tuple[object, object]]:
     """Return every pair at the full size; else the fewest in which each value occurs."""
-    places = range(max(len(one), len(other)))
-    few = [(one[at % len(one)], other[(at + SLICE) % len(other)]) for at in places]
-    return sized(few, list(product(one, other)))
+    places = range(max(len(first), len(second)))
+    few = [(first[at % len(first)], second[(at + SLICE) % len(second)]) for at in places]
+    return sized(few, list(product(first, second)))

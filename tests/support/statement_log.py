@@ -87,8 +87,8 @@ class StatementLog:
 
     def enter(self, key: MsgId, author: FeedId, after: object = None, /, **changes: Any) -> MsgId:
         """Write an entry of the minutes, by default after the last one."""
-        place = {"circle": key, "after": after or self.circle(key).last}
-        return self.write(author, {"type": "circle", **place, **changes}).key
+        links = {"circle": key, "after": after or self.circle(key).last}
+        return self.write(author, {"type": "circle", **links, **changes}).key
 
     def circle(self, key: MsgId) -> Circle:
         circle = read_circle(key, self.statements)
@@ -105,10 +105,14 @@ class StatementLog:
         details: Mapping[str, Any] | None = None,
         **members: Any,
     ) -> Poll:
-        given = {"type": Kind(kind).traits.details_type, "choices": [*choices], **(details or {})}
-        asked = {"type": "poll", "version": "v1", "title": "Well?", "details": given}
-        asked |= {"closesAt": content.encode_time(DEADLINE_MS), "circle": circle}
-        poll = content.parse_poll(self.write(asker, asked | members))
+        poll_details = {
+            "type": Kind(kind).traits.details_type,
+            "choices": [*choices],
+            **(details or {}),
+        }
+        question = {"type": "poll", "version": "v1", "title": "Well?", "details": poll_details}
+        question |= {"closesAt": content.encode_time(DEADLINE_MS), "circle": circle}
+        poll = content.parse_poll(self.write(asker, question | members))
         assert poll is not None
         return poll
 
@@ -145,7 +149,7 @@ class StatementLog:
         after = tally.circle.last if tally.circle else None
         close = content.encode_close(poll, after, tally.count.answers, tally.count.totals)
         if listed is not None:
-            close["counted"] = "".join(content.mark_of(each.key) for each in listed)
+            close["counted"] = "".join(content.mark_of(answer.key) for answer in listed)
         return self.write(author or tally.closer or poll.asker, close | changes)
 
     def tally(self, poll: Poll, without: Collection[FeedId] = ()) -> rules.Tally:

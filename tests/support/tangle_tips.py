@@ -18,8 +18,8 @@ def find_tips[Key: (MsgId, bytes)](
     for key, previous in previous_of.items():
         before = set(previous)
         awaited[key] = len(before)
-        for each in before:
-            followers[each].append(key)
+        for predecessor in before:
+            followers[predecessor].append(key)
     joined = [root]
     for key in joined:  # grows during the loop
         for follower in followers[key]:

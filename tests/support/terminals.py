@@ -20,10 +20,10 @@ class Terminal:
 
     def wait_for(self, pattern: str) -> str:
         start = len(self.screen)
-        while not (found := re.search(pattern, self.screen[start:])):
+        while not (match := re.search(pattern, self.screen[start:])):
             assert select.select([self.keyboard], [], [], 60)[0], self.screen
             self.screen += os.read(self.keyboard, 4096).decode(errors="replace")
-        return found[0]
+        return match[0]
 
     def type(self, text: str) -> None:
         os.write(self.keyboard, text.encode() + b"\n")

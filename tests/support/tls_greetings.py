@@ -18,7 +18,7 @@ def greeting_for(name: str | None, *protocols: str) -> bytes:
 
 def in_records(message: bytes, size: int) -> bytes:
     pieces = (message[at : at + size] for at in range(0, len(message), size))
-    return b"".join(b"\x16\x03\x01" + len(each).to_bytes(2) + each for each in pieces)
+    return b"".join(b"\x16\x03\x01" + len(piece).to_bytes(2) + piece for piece in pieces)
 
 
 def with_extensions(extensions: bytes) -> bytes:

@@ -39,8 +39,8 @@ def test_the_system_judges_certificates(mac: None) -> None:
         own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         authority.issue_cert("room.example").configure_cert(own)
         async with await asyncio.start_server(lambda _, w: w.close(), "127.0.0.1", 0, ssl=own) as s:
-            place = s.sockets[0].getsockname()
-            _, writer = await asyncio.open_connection(*place, ssl=context, server_hostname=name)
+            address = s.sockets[0].getsockname()
+            _, writer = await asyncio.open_connection(*address, ssl=context, server_hostname=name)
             writer.transport.abort()
 
     authority = trustme.CA()
@@ -61,7 +61,7 @@ def test_named_certificates_count_on_every_system(
 ) -> None:
     with trustme.CA().cert_pem.tempfile() as file:
         monkeypatch.setenv("SSL_CERT_FILE", file)
-        names = [str(each["subject"]) for each in sockets.client_tls().get_ca_certs()]
+        names = [str(certificate["subject"]) for certificate in sockets.client_tls().get_ca_certs()]
     assert any("trustme" in name for name in names)
 
 

@@ -177,7 +177,7 @@ def test_the_shortcut_and_keys_of_windows(user: Path, monkeypatch: pytest.Monkey
     shortcuts = []
     values = {}
     monkeypatch.setattr(windows, "known_folder", lambda _number: user)
-    monkeypatch.setattr(windows, "write_shortcut", lambda *given: shortcuts.append(given))
+    monkeypatch.setattr(windows, "write_shortcut", lambda *arguments: shortcuts.append(arguments))
     monkeypatch.setattr(windows, "write_value", lambda *row: values.update({row[:2]: row[2]}))
     command = (r"C:\Zoë B\pythonw.exe", "--home", "D:\\100%1 a\\")
     windows.Shortcut("lichen", "Lichen", command, {}, LOGO).install()

@@ -99,17 +99,17 @@ PIECES = [*" *_~`#>-+=\\[]()<!|:.5", "Ab", " ", "**", "- ", "1. ", "&amp;", "www
 
 @given(st.lists(st.sampled_from(PIECES)).map("".join).filter(lambda text: "](#" not in text))
 def test_a_line_loses_only_pairs_of_marks(text: str) -> None:
-    shown = seen(text)
-    assert without("*_~`", shown) == without("*_~`", text)
-    assert all((text.count(mark) - shown.count(mark)) % 2 == 0 for mark in "*_~`")
-    assert without("~", shown) == without("~", chat_text(text))
+    visible = seen(text)
+    assert without("*_~`", visible) == without("*_~`", text)
+    assert all((text.count(mark) - visible.count(mark)) % 2 == 0 for mark in "*_~`")
+    assert without("~", visible) == without("~", chat_text(text))
 
 
 @given(st.lists(st.sampled_from([*PIECES, *LONGER.upper().split("\n"), *["\n", "\n\n"] * 9])))
 def test_no_text_loses_a_word(pieces: list[str]) -> None:
     text = "".join(pieces).replace("](#", "")
-    typed, shown, plain = (re.findall("[A-Z]", t) for t in (text, seen(text), chat_text(text)))
-    assert typed == shown == plain
+    typed, visible, plain = (re.findall("[A-Z]", t) for t in (text, seen(text), chat_text(text)))
+    assert typed == visible == plain
 
 
 def test_links_and_mentions_do_not_decide_the_direction() -> None:

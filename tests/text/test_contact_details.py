@@ -37,7 +37,7 @@ def test_numbers_of_many_countries() -> None:
     wrong = [
         text
         for number in NUMBERS.split("|")
-        for text in (each.format(number) for each in sentences)
+        for text in (sentence.format(number) for sentence in sentences)
         if found(text) != [(number, "tel:" + re.sub(r"[^\d+]", "", number))]
     ]
     assert wrong == []
@@ -47,7 +47,7 @@ def test_a_quantity_after_a_number_is_not_dialled() -> None:
     wrong = [
         text
         for number in NUMBERS.split("|")
-        for text in (f"{number} {each}" for each in ("24 hours", "24 Std.", "365 días", "24/7"))
+        for text in (f"{number} {suffix}" for suffix in ("24 hours", "24 Std.", "365 días", "24/7"))
         if [typed for typed, _ in found(text)] != [number]
     ]
     assert wrong == []
@@ -92,7 +92,7 @@ def test_a_short_last_group_stays_in_its_number() -> None:
 
 
 def test_dates_times_amounts_and_codes_stay_text() -> None:
-    texts = [f"{before}{each}." for each in OTHERS.split("|") for before in ("", "Call me: ")]
+    texts = [f"{before}{number}." for number in OTHERS.split("|") for before in ("", "Call me: ")]
     assert [text for text in texts if found(text)] == []
 
 

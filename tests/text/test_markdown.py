@@ -125,4 +125,4 @@ def test_the_fast_path_and_the_parser_give_the_same_words(text: str) -> None:
 
 
 def _said(blocks: Any) -> list[str]:
-    return [words for block in blocks if (words := " ".join(block.split()))]
+    return [text for block in blocks if (text := " ".join(block.split()))]

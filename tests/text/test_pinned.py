@@ -87,14 +87,18 @@ def unpinned_uses(node: ast.AST) -> Iterator[str]:
 
 
 def test_modules_that_decide_use_only_pinned_readers() -> None:
-    found = {}
+    uses_by_file = {}
     for pattern in DECIDING:
         paths = [*SOURCE.glob(pattern)]
         assert paths, pattern
         for path in paths:
             if uses := [*unpinned_uses(ast.parse(path.read_bytes()))]:
-                found[path.relative_to(SOURCE).as_posix()] = {use: uses.count(use) for use in uses}
-    assert found == ALLOWED, "Use lichen.text.pinned, or say in ALLOWED why the call is harmless."
+                uses_by_file[path.relative_to(SOURCE).as_posix()] = {
+                    use: uses.count(use) for use in uses
+                }
+    assert uses_by_file == ALLOWED, (
+        "Use lichen.text.pinned, or say in ALLOWED why the call is harmless."
+    )
 
 
 def digest_of(texts: Iterable[str]) -> str:
@@ -189,9 +193,9 @@ def test_damaged_texts_are_read_as_python_3_11_reads_them(
 
 def test_a_date_poll_with_the_hour_24_does_not_exist() -> None:
     log = StatementLog()
-    asked = log.ask("date", None, DATES).statement.content
-    details = asked["details"] | {"choices": ["2099-03-03T24:00:00.000Z"]}
-    assert polls.parse_poll(log.write(ANA, asked | {"details": details})) is None
+    question = log.ask("date", None, DATES).statement.content
+    details = question["details"] | {"choices": ["2099-03-03T24:00:00.000Z"]}
+    assert polls.parse_poll(log.write(ANA, question | {"details": details})) is None
 
 
 def test_guests_who_differ_in_a_new_character_count_once() -> None:

@@ -71,8 +71,8 @@ def test_a_test_can_ask_for_real_starts() -> None:
 
 @pytest.mark.parametrize("run", [subprocess.run, forking.run], ids=["real", "forked"])
 def test_children_have_the_raised_timeouts(run: Any) -> None:
-    said = run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
-    assert [*map(float, said.split())] == [timeouts.ANSWER_S, timeouts.STALL_S]
+    output = run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
+    assert [*map(float, output.split())] == [timeouts.ANSWER_S, timeouts.STALL_S]
 
 
 def test_every_raised_timeout_exists(real_timeouts: None) -> None:
@@ -81,5 +81,5 @@ def test_every_raised_timeout_exists(real_timeouts: None) -> None:
 
 
 def test_a_test_can_ask_for_real_timeouts(real_timeouts: None) -> None:
-    said = forking.run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
-    assert max(map(float, said.split())) < timeouts.ANSWER_S
+    output = forking.run([sys.executable, "-c", LIMITS], capture_output=True, check=True).stdout
+    assert max(map(float, output.split())) < timeouts.ANSWER_S

@@ -34,9 +34,9 @@ def test_the_lab_runs_with_the_versions_that_are_tested() -> None:
 @pytest.mark.parametrize(("goal", "has_tools"), [("run", False), ("demo", False), ("unit", True)])
 def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
     command = ["make", "--dry-run", "--always-make", goal]
-    said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True).stdout
-    assert "requirements/hosting.lock" in said
-    assert ("requirements/dev.lock" in said) == has_tools
+    output = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True).stdout
+    assert "requirements/hosting.lock" in output
+    assert ("requirements/dev.lock" in output) == has_tools
 
 
 @pytest.mark.parametrize(
@@ -53,8 +53,10 @@ def test_pip_installs_the_tools_only_if_uv_fails(
     (tmp_path / "created").touch()
     ready = tmp_path / "tools-ready"
     command = ["make", "--silent", "setup", f"VENV={tmp_path}", f"READY={ready}"]
-    said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=False).stdout
-    assert re.findall(r"-m (\w+) .*--require-hashes .*requirements/dev.lock", said) == tried
+    output = subprocess.run(
+        command, cwd=PROJECT, capture_output=True, text=True, check=False
+    ).stdout
+    assert re.findall(r"-m (\w+) .*--require-hashes .*requirements/dev.lock", output) == tried
     assert ready.exists() == is_ready
 
 
@@ -80,6 +82,6 @@ def test_the_slices_together_have_every_case(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_the_help_begins_with_what_a_newcomer_needs() -> None:
-    said = subprocess.check_output(["make", "--silent", "help"], cwd=PROJECT, text=True)
-    first = re.findall(r"(?m)^  make (\S+)", said.split("\n\n")[0])
+    output = subprocess.check_output(["make", "--silent", "help"], cwd=PROJECT, text=True)
+    first = re.findall(r"(?m)^  make (\S+)", output.split("\n\n")[0])
     assert first == ["run", "demo", "lab", "test", "test-systems", "lint"]

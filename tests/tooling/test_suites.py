@@ -58,7 +58,7 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
         file.write_text(f"import pytest\n{text}")
     (project / "tests" / "suites.toml").write_text(SAMPLE_LISTS)
     options = ("-v", "-oaddopts=", "-ppytest_timeout", "-pplugins.suites", f"--suite={suite}")
-    said = subprocess.run(
+    output = subprocess.run(
         [sys.executable, "-m", "pytest", "--disable-plugin-autoload", *options],
         cwd=project,
         env={"PYTHONPATH": str(TESTS / "support"), "PATH": os.devnull, **variables},
@@ -67,16 +67,18 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
         text=True,
         check=False,
     ).stdout
-    return dict(re.findall(r"::test_(\S+) ([A-Z]+)", said)), said
+    return dict(re.findall(r"::test_(\S+) ([A-Z]+)", output)), output
 
 
 def test_the_first_suite_runs_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
-    outcomes, said = run_suite(tmp_path, "quick")
+    outcomes, output = run_suite(tmp_path, "quick")
     passed = dict.fromkeys(
         ("unit", "sliced[a]", "whole", "indirect", "case[a]", "unlisted"), "PASSED"
     )
     assert outcomes == passed | {"story": "SKIPPED"}
-    assert re.search(r"left out.*\n.*apt install chromium.*\n +1 in tests/browser/test_story", said)
+    assert re.search(
+        r"left out.*\n.*apt install chromium.*\n +1 in tests/browser/test_story", output
+    )
 
 
 def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_path: Path) -> None:
@@ -89,13 +91,13 @@ def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Pat
     (tmp_path / "tests").mkdir()
     text = "from pytest import mark as m\n@m.needs('root')\ndef test_lost(): pass"
     (tmp_path / "tests" / "test_lost.py").write_text(text)
-    outcomes, said = run_suite(tmp_path, "quick")
+    outcomes, output = run_suite(tmp_path, "quick")
     assert outcomes == {}
-    assert "would miss ['tests/test_lost.py::test_lost']" in said
+    assert "would miss ['tests/test_lost.py::test_lost']" in output
 
 
 def test_the_slow_places_exist() -> None:
-    assert [place for place in LISTS.slow if not (TESTS / place).exists()] == []
+    assert [path for path in LISTS.slow if not (TESTS / path).exists()] == []
 
 
 def test_every_app_and_feature_has_a_main_path() -> None:
@@ -107,11 +109,11 @@ def test_every_app_and_feature_has_a_main_path() -> None:
 def test_the_first_suite_has_every_main_path() -> None:
     """One would be missing if it were renamed, marked as a campaign, or in need of a server."""
     paths = LISTS.all_main_paths()
-    files = sorted({each.partition("::")[0] for each in paths})
+    files = sorted({path.partition("::")[0] for path in paths})
     command = [sys.executable, "-m", "pytest", "--suite=quick", "--collect-only", *files]
     variables = os.environ | {"PYTEST_ADDOPTS": "", "LICHEN_SLICE": "0"}
-    said = subprocess.check_output(command, cwd=TESTS, env=variables, text=True)
-    tests = re.findall(r"(?m)^tests/(.+)", said)
+    output = subprocess.check_output(command, cwd=TESTS, env=variables, text=True)
+    tests = re.findall(r"(?m)^tests/(.+)", output)
     assert [path for path in paths if not any(is_in(path, test) for test in tests)] == []
 
 

@@ -50,10 +50,10 @@ def test_root_is_told_what_is_missing_and_how_to_ask(
 ) -> None:
     assert needs.main([goal]) == code
     assert calls.read_text() == ""
-    said = capsys.readouterr().err
-    assert f"apt install {package}" in said
-    assert "LICHEN_INSTALL_PACKAGES=1" in said
-    assert ("left out" in said) == (code == 0)
+    stderr = capsys.readouterr().err
+    assert f"apt install {package}" in stderr
+    assert "LICHEN_INSTALL_PACKAGES=1" in stderr
+    assert ("left out" in stderr) == (code == 0)
 
 
 @pytest.mark.parametrize(
@@ -101,5 +101,5 @@ def test_the_script_of_ci_asks_without_the_variable_ci(tmp_path: Path) -> None:
     write_program(tmp_path / "make", f'echo "$* ${debian.REQUEST}"')
     for name in ("bash", "dirname"):
         (tmp_path / name).symlink_to(shutil.which(name))
-    said = subprocess.check_output([PROJECT / ".ci/run"], env={"PATH": str(tmp_path)}, text=True)
-    assert {"test 1", "test-systems 1"} <= set(said.splitlines())
+    output = subprocess.check_output([PROJECT / ".ci/run"], env={"PATH": str(tmp_path)}, text=True)
+    assert {"test 1", "test-systems 1"} <= set(output.splitlines())

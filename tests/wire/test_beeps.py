@@ -43,10 +43,10 @@ class Computer:
         return self.beeper.hear(data, sender, self.keys, now)
 
 
-def introduce(one: Computer, other: Computer) -> None:
-    secret = blake2s("".join(sorted((one.id, other.id))).encode()).digest()
-    one.keys[other.id] = pair_keys(secret, NETWORK_KEY, one.id, other.id)
-    other.keys[one.id] = pair_keys(secret, NETWORK_KEY, other.id, one.id)
+def introduce(computer: Computer, other: Computer) -> None:
+    secret = blake2s("".join(sorted((computer.id, other.id))).encode()).digest()
+    computer.keys[other.id] = pair_keys(secret, NETWORK_KEY, computer.id, other.id)
+    other.keys[computer.id] = pair_keys(secret, NETWORK_KEY, other.id, computer.id)
 
 
 @pytest.fixture

@@ -140,9 +140,9 @@ class TestHandshake:
     ) -> None:
         client, server = make_strangers()
         twin = make_strangers()
-        for one, two in ((client, server), twin):
-            two.receive_data(one.data_to_send())
-            one.receive_data(two.data_to_send())
+        for caller, callee in ((client, server), twin):
+            callee.receive_data(caller.data_to_send())
+            caller.receive_data(callee.data_to_send())
         hello = client.data_to_send()
         twin[1].receive_data(twin[0].data_to_send())
         twin[1].accept()

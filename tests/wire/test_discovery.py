@@ -53,8 +53,8 @@ def test_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> None:
 
 
 def test_the_oldest_form_of_an_address_is_read() -> None:
-    found = parse_plain(b"10.0.0.7:9000:" + ANNA.id.encode())
-    assert found == Announcement(ANNA.id, (NetAddress("10.0.0.7", 9000, ANNA.id),), False)
+    announcement = parse_plain(b"10.0.0.7:9000:" + ANNA.id.encode())
+    assert announcement == Announcement(ANNA.id, (NetAddress("10.0.0.7", 9000, ANNA.id),), False)
 
 
 def test_only_addresses_of_one_peer_over_tcp_are_reported() -> None:
@@ -66,10 +66,10 @@ def test_only_addresses_of_one_peer_over_tcp_are_reported() -> None:
             address_of(ANNA, "10.0.0.9") + ":" + ANNA.id[1:45],
         ]
     )
-    found = parse_plain(text.encode())
-    assert found is not None
-    assert found.peer == ANNA.id
-    assert [(each.host, each.seed) for each in found.addresses] == [
+    announcement = parse_plain(text.encode())
+    assert announcement is not None
+    assert announcement.peer == ANNA.id
+    assert [(address.host, address.seed) for address in announcement.addresses] == [
         ("10.0.0.7", None),
         ("10.0.0.9", None),
     ]
@@ -80,9 +80,9 @@ def test_who_did_not_sign_is_not_verified() -> None:
     forged = encode_signed(address_of(ANNA), BERT, KEY)
     assert parse_signed(genuine, KEY) is not None
     for data in (forged, genuine[:-1] + bytes([genuine[-1] ^ 1]), genuine[:-64] + b"\0" * 64):
-        found = parse_signed(data, KEY)
-        assert found is not None
-        assert not found.is_verified
+        announcement = parse_signed(data, KEY)
+        assert announcement is not None
+        assert not announcement.is_verified
 
 
 def test_another_network_is_ignored() -> None:

@@ -41,10 +41,10 @@ class Pair:
 
 @pytest.fixture
 def pair() -> Pair:
-    made = Pair()
-    made.wait()
-    assert made.ours.is_ready
-    return made
+    ready_pair = Pair()
+    ready_pair.wait()
+    assert ready_pair.ours.is_ready
+    return ready_pair
 
 
 def test_a_restarted_board_is_tuned_when_idle_and_before_a_frame(pair: Pair) -> None:

@@ -221,11 +221,13 @@ class TestStreams:
 
     @pytest.mark.parametrize("kind", ["source", "sink"])
     def test_items_flow_one_way_in_sources_and_sinks(self, kind: str) -> None:
-        theirs = session_with(request(1, kind=kind))
-        ours = Session(8)
-        ours.perform(OpenCall(1, ("a",), b"[]", CallKind(kind)))
-        receiver, sender = (theirs, ours) if kind == "sink" else (ours, theirs)
-        sign = -1 if sender is theirs else 1
+        their_session = session_with(request(1, kind=kind))
+        our_session = Session(8)
+        our_session.perform(OpenCall(1, ("a",), b"[]", CallKind(kind)))
+        receiver, sender = (
+            (their_session, our_session) if kind == "sink" else (our_session, their_session)
+        )
+        sign = -1 if sender is their_session else 1
         sender.data_to_send()
         sender.perform(SendItems(sign, JSON, [b"1"]))
         assert receiver.receive_data(sender.data_to_send()) == [ItemsReceived(-sign, JSON, [b"1"])]

@@ -201,8 +201,8 @@ def test_ends_are_read(body: bytes, error: str | None) -> None:
 
 
 def test_names_and_lengths_of_errors() -> None:
-    named = Frame(END | BodyType.JSON, 1, b'{"message":"no","name":"TypeError"}')
-    assert parse_end(named) == ("no", "TypeError", b"")
+    named_error = Frame(END | BodyType.JSON, 1, b'{"message":"no","name":"TypeError"}')
+    assert parse_end(named_error) == ("no", "TypeError", b"")
     odd = Frame(END | BodyType.JSON, 1, b'{"message":"no","name":[1]}')
     assert parse_end(odd) == ("no", "Error", b"")
     long = Frame(END | BodyType.TEXT, 1, b"x" * 10_000)

@@ -72,34 +72,34 @@ Found = tuple[str, str | tuple[str, ...], list[str], str | None]
 @cache
 def collect() -> dict[Path, Catalog]:
     """Return every text in the source by the folder of its catalogue, without translations."""
-    found: dict[Path, Catalog] = {LOCALES: Catalog()}
+    catalogs: dict[Path, Catalog] = {LOCALES: Catalog()}
     # Texts outside of apps come first.
-    for place, text, comments, context in sorted(
-        _found(), key=lambda each: (_app(each[0]), repr(each[1:]))
+    for relative_path, text, comments, context in sorted(
+        _found(), key=lambda entry: (_app(entry[0]), repr(entry[1:]))
     ):
-        app = _app(place)
+        app = _app(relative_path)
         english = text[0] if isinstance(text, tuple) else text
-        if app and found[LOCALES].get(english, context):
+        if app and catalogs[LOCALES].get(english, context):
             continue
-        catalog = found.setdefault(SOURCE / app / "locale" if app else LOCALES, Catalog())
+        catalog = catalogs.setdefault(SOURCE / app / "locale" if app else LOCALES, Catalog())
         catalog.add(text, auto_comments=comments, context=context)
-    return found
+    return catalogs
 
 
-def _app(place: str) -> str:
+def _app(relative_path: str) -> str:
     """Return the folder of the app that a file belongs to; empty for none."""
-    room, *inner = Path(place).parts
+    room, *inner = Path(relative_path).parts
     return f"{room}/{inner[0]}" if room == "apps" and len(inner) > 1 else ""
 
 
 def _found() -> Iterator[Found]:
     for path in sorted(SOURCE.rglob("*.py")):
-        place = path.relative_to(SOURCE).as_posix()
+        relative_path = path.relative_to(SOURCE).as_posix()
         source = path.read_text("utf-8")
         if MARKED.search(source):
-            yield from _texts(path, place, "python")
+            yield from _texts(path, relative_path, "python")
         if "@command(" in source:
-            yield from _help_texts(path, place)
+            yield from _help_texts(path, relative_path)
     for path in sorted((SOURCE / "research").rglob("*.py")):
         yield from _values_of_the_lab(path, path.relative_to(SOURCE).as_posix())
     for path in sorted(SOURCE.rglob("templates/**/*.html")):
@@ -111,10 +111,10 @@ def _found() -> Iterator[Found]:
     yield "click", "required", [], None  # Click translates this word from a variable
 
 
-def _texts(path: Path, place: str, method: object) -> Iterator[Found]:
+def _texts(path: Path, relative_path: str, method: object) -> Iterator[Found]:
     # Babel warns of each error that is raised with an f-string, and so is meant to stay English.
     with path.open("rb") as file, redirect_stderr(io.StringIO()):
-        found = extract(
+        extracted = extract(
             method,
             file,
             keywords=KEYWORDS,
@@ -122,31 +122,33 @@ def _texts(path: Path, place: str, method: object) -> Iterator[Found]:
             options={} if method == "python" else TEMPLATE_OPTIONS,
             strip_comment_tags=True,
         )
-        texts = [(place, text, comments, context) for _line, text, comments, context in found]
+        texts = [
+            (relative_path, text, comments, context) for _line, text, comments, context in extracted
+        ]
     yield from texts
 
 
-def _help_texts(path: Path, place: str) -> Iterator[Found]:
+def _help_texts(path: Path, relative_path: str) -> Iterator[Found]:
     """Yield the docstring of each function that ``@command`` makes a command of."""
     for node in ast.walk(ast.parse(path.read_text("utf-8"))):
         if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             continue
         if any(
-            isinstance(made, ast.Call) and getattr(made.func, "id", "") == "command"
-            for made in node.decorator_list
+            isinstance(decorator, ast.Call) and getattr(decorator.func, "id", "") == "command"
+            for decorator in node.decorator_list
         ):
-            yield place, inspect.cleandoc(ast.get_docstring(node) or ""), [], None
+            yield relative_path, inspect.cleandoc(ast.get_docstring(node) or ""), [], None
 
 
-def _values_of_the_lab(path: Path, place: str) -> Iterator[Found]:
+def _values_of_the_lab(path: Path, relative_path: str) -> Iterator[Found]:
     """Yield the titles and descriptions of experiments and their parameters.
 
     The lab's values know nothing of languages; the command line translates them as it shows them.
     """
     for node in ast.walk(ast.parse(path.read_text("utf-8"))):
         if isinstance(node, ast.Call) and getattr(node.func, "id", "") in VALUES:
-            words = node.args[VALUES[node.func.id]]  # type: ignore[attr-defined]
-            yield place, ast.literal_eval(words), [], None
+            argument = node.args[VALUES[node.func.id]]  # type: ignore[attr-defined]
+            yield relative_path, ast.literal_eval(argument), [], None
 
 
 def updated() -> dict[Path, str]:
@@ -158,8 +160,8 @@ def updated() -> dict[Path, str]:
     texts = {}
     for language in languages():
         known = _translations(language, collected)
-        for folder, found in collected.items():
-            texts[folder / f"{language}.po"] = _updated(language, found, known)
+        for folder, source_texts in collected.items():
+            texts[folder / f"{language}.po"] = _updated(language, source_texts, known)
     return texts
 
 
@@ -197,14 +199,14 @@ def _translations(language: str, folders: Iterable[Path]) -> Catalog:
     return known
 
 
-def _updated(language: str, found: Catalog, known: Catalog) -> str:
-    made = _empty_catalog(language)
-    for message in found:
+def _updated(language: str, source_texts: Catalog, known: Catalog) -> str:
+    catalog = _empty_catalog(language)
+    for message in source_texts:
         if message.id and (old := known.get(message.id, message.context)):
-            made[old.id] = old.clone()
-    made.update(found, no_fuzzy_matching=True)
+            catalog[old.id] = old.clone()
+    catalog.update(source_texts, no_fuzzy_matching=True)
     body = io.BytesIO()
-    write_po(body, made, omit_header=True, no_location=True, sort_output=True, width=100)
+    write_po(body, catalog, omit_header=True, no_location=True, sort_output=True, width=100)
     return header_of(language) + body.getvalue().decode("utf-8").strip("\n") + "\n"
 
 

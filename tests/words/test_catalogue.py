@@ -26,19 +26,23 @@ HEADER = 'msgid ""\nmsgstr ""\n"Plural-Forms: nplurals=2; plural=(n != 1);\\n"\n
 def test_everything_is_translated_and_placeholders_agree(language: str) -> None:
     collected = COLLECT["collect"]()
     assert {path.parent for path in CATALOGUES if path.stem == language} == set(collected), OPEN
-    told: dict[tuple[str, str], tuple[str, ...]] = {}
+    first_translations: dict[tuple[str, str], tuple[str, ...]] = {}
     missing: set[tuple[str, str]] = set()
-    for folder, found in collected.items():
+    for folder, source_texts in collected.items():
         text = (folder / f"{language}.po").read_text("utf-8")
         assert text.startswith(COLLECT["header_of"](language)), OPEN
         catalogue = parse_catalogue(text)
         numbers = [catalogue.form_of(n) for n in range(200)]
-        wanted = {(each.context or "", first(each)): each.id for each in found if each.id}
+        wanted = {
+            (entry.context or "", first(entry)): entry.id for entry in source_texts if entry.id
+        }
         missing |= wanted.keys() - catalogue.texts.keys()
         assert catalogue.texts.keys() - wanted.keys() == set(), OPEN
         for key, translated in catalogue.texts.items():
             assert fits(wanted[key], translated, numbers), (key, translated)
-            assert told.setdefault(key, translated) == translated, "only the first one is shown"
+            assert first_translations.setdefault(key, translated) == translated, (
+                "only the first one is shown"
+            )
             if language in RIGHT_TO_LEFT:
                 assert fits(wanted[key], tuple(map(isolate_parts, translated)), numbers), key
     assert not missing, OPEN
@@ -49,8 +53,12 @@ def test_make_words_keeps_a_catalogue_and_we_read_it_as_babel_does(language: str
     """Babel is slow, so one app stands for all."""
     path = COLLECT["SOURCE"] / "apps" / "gatherings" / "locale" / f"{language}.po"
     known = COLLECT["_translations"](language, [path.parent])
-    theirs = {(each.context or "", first(each)): tuple(forms(each)) for each in known if each.id}
-    assert read_catalogue(path).texts == theirs
+    babel_texts = {
+        (message.context or "", first(message)): tuple(forms(message))
+        for message in known
+        if message.id
+    }
+    assert read_catalogue(path).texts == babel_texts
     written = COLLECT["_updated"](language, COLLECT["collect"]()[path.parent], known)
     assert written == path.read_text("utf-8"), OPEN
 
@@ -84,10 +92,15 @@ def test_source_is_searched_everywhere() -> None:
     assert "just now" in catalogue, "a text in Python"
     of_app = collected[COLLECT["SOURCE"] / "apps" / "social" / "locale"]
     assert len(of_app) > 0
-    assert not any(catalogue.get(first(each), each.context) for each in of_app if each.id)
-    found = {first(message) for each in collected.values() for message in each}
+    assert not any(
+        catalogue.get(first(message), message.context) for message in of_app if message.id
+    )
+    english_texts = {
+        first(message) for source_texts in collected.values() for message in source_texts
+    }
     assert (
-        "Show what has come back after an import, and what publishing still waits for." in found
+        "Show what has come back after an import, and what publishing still waits for."
+        in english_texts
     ), "help of a command"
 
 
@@ -97,15 +110,15 @@ def test_templates_are_searched(tmp_path: Path) -> None:
         '<p title="{{ _("A title") }}">{% trans n=count %}\n  {{ n }} leaf\n  {% pluralize %}'
         '{{ n }} leaves{% endtrans %}</p>{{ pgettext("a tree", "Bark") }}'
     )
-    found = [
+    texts = [
         (text, context)
         for _place, text, _comments, context in COLLECT["_texts"](
             template, "page.html", COLLECT["babel_extract"]
         )
     ]
-    assert ("A title", None) in found
-    assert (("%(n)s leaf", "%(n)s leaves"), None) in found
-    assert ("Bark", "a tree") in found
+    assert ("A title", None) in texts
+    assert (("%(n)s leaf", "%(n)s leaves"), None) in texts
+    assert ("Bark", "a tree") in texts
 
 
 def test_reading() -> None:
@@ -141,14 +154,14 @@ def fits(english: str | tuple[str, str], translated: tuple[str, ...], numbers: l
     """Return whether all forms are there, with their marks. ``numbers``: the form of 0, 1, 2, …"""
     if isinstance(english, str):
         return [marks(text) for text in translated] == [marks(english)]
-    one, many = map(marks, english)
+    singular, plural = map(marks, english)
     # Where the number has no usual name, it may be any one placeholder.
-    shorter = [many - Counter([mark]) for mark in many & NUMBER or many if mark[0] in "{%"]
+    shorter = [plural - Counter([mark]) for mark in plural & NUMBER or plural if mark[0] in "{%"]
     return len(translated) == max(numbers) + 1 and all(
-        found == many
-        or (form == numbers[1] and found == one)
-        or (numbers.count(form) == 1 and found in shorter)
-        for form, found in enumerate(map(marks, translated))
+        form_marks == plural
+        or (form == numbers[1] and form_marks == singular)
+        or (numbers.count(form) == 1 and form_marks in shorter)
+        for form, form_marks in enumerate(map(marks, translated))
     )
 
 

@@ -63,8 +63,8 @@ def test_a_catalogue_is_all_that_a_language_needs(tmp_path: Path) -> None:
     (tmp_path / "locale").mkdir()
     for code in ("he", "pt", "pt_PT"):
         (tmp_path / "locale" / f"{code}.po").write_text(header_of(code), "utf-8")
-    found = runpy.run_path(shutil.copy(languages.__file__, tmp_path))
-    assert found["LANGUAGES"]["pt_PT"] == "Português (Portugal)"
-    assert found["RIGHT_TO_LEFT"] == {"he"}
-    chosen = map(found["choose_language"], ("he-IL", "pt-PT", "pt-BR", "de"))
+    namespace = runpy.run_path(shutil.copy(languages.__file__, tmp_path))
+    assert namespace["LANGUAGES"]["pt_PT"] == "Português (Portugal)"
+    assert namespace["RIGHT_TO_LEFT"] == {"he"}
+    chosen = map(namespace["choose_language"], ("he-IL", "pt-PT", "pt-BR", "de"))
     assert list(chosen) == ["he", "pt_PT", "pt", "en"]

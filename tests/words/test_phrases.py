@@ -52,9 +52,9 @@ def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
 
 
 def test_amounts_have_the_marks_of_the_language() -> None:
-    words = N_("Messages {messages}, people {feeds}.", messages=20_008, feeds=3)
-    assert words == "Messages 20008, people 3.", "for programs"
-    for phrase in (words, parse_phrase(words.to_json())):
+    original = N_("Messages {messages}, people {feeds}.", messages=20_008, feeds=3)
+    assert original == "Messages 20008, people 3.", "for programs"
+    for phrase in (original, parse_phrase(original.to_json())):
         assert phrase is not None
         assert GERMAN.translate(phrase) == "Nachrichten 20.008, Leute 3."
         assert words_for("en").translate(phrase) == "Messages 20,008, people 3."

@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parent.parent.parent
-sys.path[:0] = [str(TESTS / place) for place in ("crash", "crash/power", "crash/kills", "js")]
+sys.path[:0] = [str(TESTS / folder) for folder in ("crash", "crash/power", "crash/kills", "js")]
 
 import apsw  # noqa: E402
 import forked  # noqa: E402 (found by the line above)
@@ -110,8 +110,8 @@ def go_on(story: Story) -> None:
         wanted[story.partner.feed] = max(story.partner.holds(story.partner.feed, 0))
 
         def has_all() -> bool:
-            asked = [{"id": feed, "seq": last, "limit": 1} for feed, last in wanted.items()]
-            return all(list(api.source("createHistoryStream", each)) for each in asked)
+            requests = [{"id": feed, "seq": last, "limit": 1} for feed, last in wanted.items()]
+            return all(list(api.source("createHistoryStream", request)) for request in requests)
 
         wait_until(has_all, "it does not receive the rest")
         wait_until(
@@ -168,15 +168,18 @@ def _check_pages(story: Story, directory: Path) -> None:
 
 
 def _check_messages(story: Story, store: Store) -> None:
-    found = store.log.since(0, 10**6)
-    check_chains(found, store)
-    check_audit(found, store)
-    own = [stored for stored in found if stored.feed == story.own]
+    messages = store.log.since(0, 10**6)
+    check_chains(messages, store)
+    check_audit(messages, store)
+    own = [stored for stored in messages if stored.feed == story.own]
     _check_own(own)
     keys = {stored.sequence: stored.key for stored in own}
-    for words, promised in (("the publisher was told of", story.told), ("has", story.held)):
+    for description, promised in (("the publisher was told of", story.told), ("has", story.held)):
         for sequence, key in promised.items():
-            claim(keys.get(sequence) == key, f"{words} own message {sequence}, which is not here")
+            claim(
+                keys.get(sequence) == key,
+                f"{description} own message {sequence}, which is not here",
+            )
 
 
 def _check_own(own: list[Stored]) -> None:
@@ -207,12 +210,15 @@ def _check_backups(story: Story) -> None:
             flags=apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI,
         )
         claim(db.pragma("integrity_check") == "ok", "a damaged backup")
-        found = db.execute(
+        saved_sequence = db.execute(
             "SELECT max(sequence) FROM messages JOIN feeds USING(feed_no) WHERE feed = ?",
             (story.own,),
         ).get
         db.close()
-        claim(found is not None and found >= last, "a backup without the newest own messages")
+        claim(
+            saved_sequence is not None and saved_sequence >= last,
+            "a backup without the newest own messages",
+        )
         shutil.rmtree(path)
     story.backups.clear()
 
@@ -224,11 +230,11 @@ def _check_views(store: Store, directory: Path) -> None:
     for view in all_views():  # as any reader does, which has deferred messages folded
         claim(store.views.shows(view.name, store.log.last_no), f"view {view.name} is behind")
     db = apsw.Connection(str(directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY)
-    found = rows_of(db)
+    tables = rows_of(db)
     db.close()
     wanted = Expected((), all_views()).rows(store.log.since(0, 10**6))
     for name, rows in wanted.items():
-        claim(found.get(name) == rows, f"table {name} is not what a rebuild makes of the log")
+        claim(tables.get(name) == rows, f"table {name} is not what a rebuild makes of the log")
 
 
 @contextmanager
@@ -236,25 +242,27 @@ def template() -> Iterator[Path]:
     """Create the initial folder of every story."""
     forked.prepare()
     with tempfile.TemporaryDirectory() as folder:
-        made = Path(folder) / "template"
-        made.mkdir()
-        make_partner(made)
-        write_file(made / "imported.jsonl", crowd(*IMPORTED), LOWERED_SHARE)
-        yield made
+        template_folder = Path(folder) / "template"
+        template_folder.mkdir()
+        make_partner(template_folder)
+        write_file(template_folder / "imported.jsonl", crowd(*IMPORTED), LOWERED_SHARE)
+        yield template_folder
 
 
-def run_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None = None) -> None:
+def run_story(
+    template_folder: Path, seed: str, tally: Tally, kills: int, bug: str | None = None
+) -> None:
     """Run one story; a failure names its seed."""
-    folder = made.parent / "story"
+    folder = template_folder.parent / "story"
     shutil.rmtree(folder, ignore_errors=True)
-    shutil.copytree(made, folder)
+    shutil.copytree(template_folder, folder)
     for local in folder.rglob("local.db"):
         forget_origin(local)
     story = Story(folder, seed, None if bug is None else BUGS[bug])
     try:
         run_kills(story, tally, kills)
-    except Exception as fault:
-        raise LostError(f"story {seed}, after {tally.kills} kills: {fault!r}") from fault
+    except Exception as error:
+        raise LostError(f"story {seed}, after {tally.kills} kills: {error!r}") from error
     finally:
         story.end()
 
@@ -269,14 +277,16 @@ def main() -> int:
     chosen = parser.parse_args()
     tally = Tally()
     began = time.monotonic()
-    with template() as made:
+    with template() as template_folder:
         if chosen.story is not None:
-            run_story(made, chosen.story, tally, KILLS_PER_STORY, chosen.bug)
+            run_story(template_folder, chosen.story, tally, KILLS_PER_STORY, chosen.bug)
         else:
             print(f"seed {chosen.seed}", flush=True)
             while tally.kills < chosen.kills:
                 kills = min(KILLS_PER_STORY, chosen.kills - tally.kills)
-                run_story(made, f"{chosen.seed}.{tally.stories}", tally, kills, chosen.bug)
+                run_story(
+                    template_folder, f"{chosen.seed}.{tally.stories}", tally, kills, chosen.bug
+                )
     spent = time.monotonic() - began
     print(
         f"{tally.kills} kills in {tally.stories} stories ({tally.early} before it served,"

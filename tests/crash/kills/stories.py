@@ -106,8 +106,8 @@ class Story:
                         signal.setitimer(signal.ITIMER_REAL, 0.001 + wait_s)
                     self.befriend(api)
                     act(self, api)
-            except (OSError, PeerError, Ended) as fault:
-                self._expect_death(fault)
+            except (OSError, PeerError, Ended) as error:
+                self._expect_death(error)
             while not self.is_killed:
                 time.sleep(0.01)
         code = self.process.wait()
@@ -142,9 +142,9 @@ class Story:
 
     def publish(self, api: LocalSocket, contents: list[Any]) -> None:
         """Publish, and record what the peer acknowledged."""
-        for each in json.loads(api.call("lichen.publishMany", contents)):
-            sequence = each["sequence"]
-            key = MsgId(each["key"])
+        for receipt in json.loads(api.call("lichen.publishMany", contents)):
+            sequence = receipt["sequence"]
+            key = MsgId(receipt["key"])
             for other in (self.told.get(sequence), self.held.get(sequence)):
                 claim(other in (None, key), f"own message {sequence} was written twice: a fork")
             self.told[sequence] = key
@@ -191,19 +191,19 @@ class Story:
             signal.setitimer(signal.ITIMER_REAL, 0)
             signal.signal(signal.SIGALRM, before)
 
-    def _expect_death(self, fault: Exception) -> None:
+    def _expect_death(self, error: Exception) -> None:
         """Check that an error was caused by the kill."""
         deadline = time.monotonic() + 1
         while not self.is_killed and time.monotonic() < deadline:
             time.sleep(0.01)
         if not self.is_killed:
-            raise AssertionError(f"not killed, yet: {fault!r}; {self.printed()}") from fault
+            raise AssertionError(f"not killed, yet: {error!r}; {self.printed()}") from error
 
 
 def keys_of(api: LocalSocket, feed: FeedId, after: int = 0) -> dict[int, MsgId]:
     """Return the messages of a feed that a peer has, by sequence."""
-    asked = {"id": feed, "seq": after + 1, "keys": True, "values": True}
-    items = (json.loads(item) for item in api.source("createHistoryStream", asked))
+    request = {"id": feed, "seq": after + 1, "keys": True, "values": True}
+    items = (json.loads(item) for item in api.source("createHistoryStream", request))
     return {item["value"]["sequence"]: MsgId(item["key"]) for item in items}
 
 
@@ -229,8 +229,8 @@ def make_partner(folder: Path) -> None:
     write_file(file, crowd(*FOLLOWED))
     partner = Partner(folder / "partner")
     for line in partner.api.source("lichen.importFile", {"path": str(file)}):
-        told = json.loads(line)
-    assert told["done"], told
+        report = json.loads(line)
+    assert report["done"], report
     for number, size in enumerate((10, 5_000, 200_000, 900_000)):
         blob = folder / "blob"
         blob.write_bytes(Random(number).randbytes(size))
@@ -240,9 +240,9 @@ def make_partner(folder: Path) -> None:
     partner.stop()
 
 
-def wait_until(is_so: Callable[[], bool], words: str) -> None:
+def wait_until(is_so: Callable[[], bool], complaint: str) -> None:
     """Wait until something is true."""
     deadline = time.monotonic() + WAIT_S_MAX
     while not is_so():
-        assert time.monotonic() < deadline, words
+        assert time.monotonic() < deadline, complaint
         time.sleep(0.02)

@@ -182,14 +182,14 @@ class Platter:
         filler = rng.randrange(1, 256) if rng.random() < 0.2 else 0
         known = len(changes) if rng.random() < chance else rng.randint(0, len(changes))
         size = len(content)
-        for place, change in enumerate(changes):
+        for index, change in enumerate(changes):
             if isinstance(change, Cut):
-                if place < known:
+                if index < known:
                     size = change.size
                     _resize(content, size, filler)
                 continue
             end = change.offset + len(change.data)
-            if place < known:
+            if index < known:
                 size = max(size, end)
             _resize(content, max(len(content), end), filler)
             for first, last in _sectors(change.offset, end):

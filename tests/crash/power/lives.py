@@ -153,9 +153,9 @@ class Run(Recorder):
         person = self.rng.choice(people())
         held = self.store.log.received(person.id)
         batch = person.after(held, self.rng.choice((3, 20)))
-        for place in range(len(batch) - 1):
+        for index in range(len(batch) - 1):
             if self.rng.random() < 0.15:
-                batch[place] = lowered(batch[place])
+                batch[index] = lowered(batch[index])
         self.store.ingest(batch, source=PEERS[0], verifies_all=False)
 
     def audit(self) -> None:

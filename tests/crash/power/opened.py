@@ -48,7 +48,7 @@ def opened_rows(
 ) -> Future[list[FoldRow]]:
     """Give the rows of an interval at once."""
     rows: Future[list[FoldRow]] = Future()
-    rows.set_result([opened(decode_row(each)) for each in log.between(*interval, ["post"])])
+    rows.set_result([opened(decode_row(row)) for row in log.between(*interval, ["post"])])
     return rows
 
 

@@ -64,8 +64,8 @@ def live(life: str, folder: Path, tally: Tally) -> None:
         run = Run(directory, f"{life} {number}", life, memory.noted)
         try:
             run.live()
-        except AssertionError as fault:
-            raise CutFailed(f"life {life}, run {number}: {fault!r}") from fault
+        except AssertionError as error:
+            raise CutFailed(f"life {life}, run {number}: {error!r}") from error
         memory, image = cut_everywhere(
             run, memory, f"{life} {number}", life, image_directory, tally
         )
@@ -97,8 +97,8 @@ def cut_everywhere(
         image.write(directory)
         try:
             after = check_image(directory, memory, expected, identity_of(own))
-        except Exception as fault:
-            raise CutFailed(f"run {seed}, cut at {instant}: {fault!r}") from fault
+        except Exception as error:
+            raise CutFailed(f"run {seed}, cut at {instant}: {error!r}") from error
         tally.cuts += 1
         if number == going_on:
             last = after, image

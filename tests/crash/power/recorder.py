@@ -66,26 +66,26 @@ class Recorder:
         text = os.fspath(path)
         return text.removeprefix(self._root) if text.startswith(self._root) else None
 
-    def opened_by_sqlite(self, place: str) -> int:
+    def opened_by_sqlite(self, relative_path: str) -> int:
         """Return the number of a named file, whose writes SQLite reports from now on."""
-        file = self.named(place)
+        file = self.named(relative_path)
         self._databases.add(file)
         return file
 
-    def named(self, place: str) -> int:
+    def named(self, relative_path: str) -> int:
         """Return the number of a named file, assigning one if it is new."""
-        if place not in self._files:
+        if relative_path not in self._files:
             self._file_last += 1
-            self._files[place] = self._file_last
-            self.records.append(Named(place, self._file_last))
-        return self._files[place]
+            self._files[relative_path] = self._file_last
+            self.records.append(Named(relative_path, self._file_last))
+        return self._files[relative_path]
 
-    def removed(self, place: str, *, is_folder_synced: bool = False) -> None:
+    def removed(self, relative_path: str, *, is_folder_synced: bool = False) -> None:
         """Note that a name was removed."""
-        self._files.pop(place, None)
-        self.records.append(Removed(place))
+        self._files.pop(relative_path, None)
+        self.records.append(Removed(relative_path))
         if is_folder_synced:
-            self.records.append(FolderSynced(folder_of(place)))
+            self.records.append(FolderSynced(folder_of(relative_path)))
 
     def _listen(self, patch: pytest.MonkeyPatch) -> None:
         """Intercept the program's own file operations."""
@@ -109,19 +109,19 @@ class Recorder:
         patch.setattr(os, name, performed)
 
     def _opened(self, path: Any, flags: int = 0, *_mode: Any) -> None:
-        place = self.place_of(path) if isinstance(path, str | os.PathLike) else None
-        if place is not None and flags & os.O_CREAT:
-            self.named(place)
+        relative_path = self.place_of(path) if isinstance(path, str | os.PathLike) else None
+        if relative_path is not None and flags & os.O_CREAT:
+            self.named(relative_path)
 
     def _made_folder(self, path: Any, *_mode: Any) -> None:
-        place = self.place_of(path)
-        if place is not None:
-            self.records.append(Named(place, None))
+        relative_path = self.place_of(path)
+        if relative_path is not None:
+            self.records.append(Named(relative_path, None))
 
     def _unlinked(self, path: Any) -> None:
-        place = self.place_of(path)
-        if place is not None:
-            self.removed(place)
+        relative_path = self.place_of(path)
+        if relative_path is not None:
+            self.removed(relative_path)
 
     def _moved(self, old: Any, new: Any) -> None:
         before = self.place_of(old)
@@ -144,18 +144,18 @@ class Recorder:
         if f"{path}/" == self._root:
             self.records.append(FolderSynced(""))
             return
-        place = self.place_of(path)
-        if place is None:
+        relative_path = self.place_of(path)
+        if relative_path is None:
             return
         if path.is_dir():
-            self.records.append(FolderSynced(place))
+            self.records.append(FolderSynced(relative_path))
         else:
-            self._look(place, path)
-            self.records.append(Synced(self._files[place]))
+            self._look(relative_path, path)
+            self.records.append(Synced(self._files[relative_path]))
 
-    def _look(self, place: str, path: Path) -> None:
+    def _look(self, relative_path: str, path: Path) -> None:
         """Record what the program has written to a file outside SQLite."""
-        file = self.named(place)
+        file = self.named(relative_path)
         if file in self._databases:
             return
         data = path.read_bytes()
@@ -173,29 +173,29 @@ class _RecordingVfs(apsw.VFS):
 
     def xOpen(self, name: Any, flags: list[int]) -> apsw.VFSFile:  # noqa: N802 (SQLite's name)
         path = name.filename() if isinstance(name, apsw.URIFilename) else name
-        place = None if path is None else self._recorder.place_of(path)
-        if place is None:
+        relative_path = None if path is None else self._recorder.place_of(path)
+        if relative_path is None:
             return apsw.VFSFile("unix", name, flags)
-        return _RecordingFile(self._recorder, place, name, flags)
+        return _RecordingFile(self._recorder, relative_path, name, flags)
 
     def xRandomness(self, count: int) -> bytes:  # noqa: N802
         return self._recorder.chance.randbytes(count)
 
     def xDelete(self, name: str, syncs_folder: bool) -> None:  # noqa: N802
         super().xDelete(name, syncs_folder)
-        place = self._recorder.place_of(name)
-        if place is not None:
-            self._recorder.removed(place, is_folder_synced=syncs_folder)
+        relative_path = self._recorder.place_of(name)
+        if relative_path is not None:
+            self._recorder.removed(relative_path, is_folder_synced=syncs_folder)
 
 
 class _RecordingFile(apsw.VFSFile):
     """One file that SQLite has open."""
 
-    def __init__(self, recorder: Recorder, place: str, name: Any, flags: list[int]) -> None:
+    def __init__(self, recorder: Recorder, relative_path: str, name: Any, flags: list[int]) -> None:
         super().__init__("unix", name, flags)
         self._records = recorder.records
-        self._folder = folder_of(place)
-        self._file = recorder.opened_by_sqlite(place)
+        self._folder = folder_of(relative_path)
+        self._file = recorder.opened_by_sqlite(relative_path)
         self._is_folder_due = bool(flags[0] & _SYNCS_FOLDER)
 
     def xLock(self, level: int) -> None:  # noqa: N802

@@ -31,31 +31,31 @@ def test_what_was_synced_is_there() -> None:
 
 
 def test_sectors_that_were_not_synced_come_torn_and_in_any_order() -> None:
-    found = {
+    contents = {
         files["file"]
         for files in draws(*NAMED, Written(1, 0, A + A), Synced(1), Written(1, 0, B + B))
     }
-    assert found == {A + A, A + B, B + A, B + B}
+    assert contents == {A + A, A + B, B + A, B + B}
 
 
 def test_a_file_may_be_longer_than_what_was_written_into_it() -> None:
-    found = {files["file"] for files in draws(*NAMED, Written(1, 0, A), Written(1, 600, b"x"))}
-    assert b"" in found
-    assert A + b"\0" * 88 + b"x" in found
-    assert b"\0" * 601 in found
-    assert any(len(data) == 601 and set(data) - set(b"\0ax") for data in found)
+    contents = {files["file"] for files in draws(*NAMED, Written(1, 0, A), Written(1, 600, b"x"))}
+    assert b"" in contents
+    assert A + b"\0" * 88 + b"x" in contents
+    assert b"\0" * 601 in contents
+    assert any(len(data) == 601 and set(data) - set(b"\0ax") for data in contents)
 
 
 def test_a_cut_may_not_have_come_through() -> None:
     start = Image({"file": A + B})
-    found = {files["file"] for files in draws(Cut(-1, 10), start=start)}
-    assert found == {A + B, A[:10]}
+    contents = {files["file"] for files in draws(Cut(-1, 10), start=start)}
+    assert contents == {A + B, A[:10]}
 
 
 def test_a_name_may_be_gone_until_its_folder_is_synced() -> None:
-    kept = Written(1, 0, A), Synced(1)
-    assert {len(files) for files in draws(Named("file", 1), *kept)} == {0, 1}
-    assert {len(files) for files in draws(Named("file", 1), *kept, FolderSynced(""))} == {1}
+    synced_write = Written(1, 0, A), Synced(1)
+    assert {len(files) for files in draws(Named("file", 1), *synced_write)} == {0, 1}
+    assert {len(files) for files in draws(Named("file", 1), *synced_write, FolderSynced(""))} == {1}
 
 
 def test_a_file_in_a_lost_folder_is_lost() -> None:
@@ -66,8 +66,8 @@ def test_a_file_in_a_lost_folder_is_lost() -> None:
 
 def test_a_move_is_whole_or_not_at_all() -> None:
     start = Image({"old": b"1"})
-    found = [set(files) for files in draws(Named("new", -1, moved_from="old"), start=start)]
-    assert {frozenset(names) for names in found} == {frozenset({"old"}), frozenset({"new"})}
+    listings = [set(files) for files in draws(Named("new", -1, moved_from="old"), start=start)]
+    assert {frozenset(names) for names in listings} == {frozenset({"old"}), frozenset({"new"})}
 
 
 def test_what_sqlite_and_the_program_do_is_recorded_to_the_byte(tmp_path: Path) -> None:

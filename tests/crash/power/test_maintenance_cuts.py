@@ -96,11 +96,11 @@ def cut(work: Callable[[], object], scene: Scene, look: Callable[[Scene, bool], 
     ends = [len(recorder.records)] * (CUTS // 2)
     instants = sorted(ends + [rng.randrange(len(recorder.records)) for _ in ends])
     platter = Platter(start)
-    found = Scene(scene.place / "found", scene.blobs, scene.home_name)
+    after_cut = Scene(scene.place / "found", scene.blobs, scene.home_name)
     for before, instant in zip([0, *instants], instants, strict=False):
         apply(platter, recorder.records[before:instant])
-        platter.draw(rng).write(found.place)
-        look(found, instant == len(recorder.records))
+        platter.draw(rng).write(after_cut.place)
+        look(after_cut, instant == len(recorder.records))
 
 
 def apply(platter: Platter, records: Iterable[Record]) -> None:
@@ -189,8 +189,8 @@ Act = Callable[[Scene], None]
 
 
 def play(act: Act, home_name: str = "home") -> None:
-    with quick_folder() as place:
-        scene = Scene(place, home_name=home_name)
+    with quick_folder() as folder:
+        scene = Scene(folder, home_name=home_name)
         scene.make()
         act(scene)
 

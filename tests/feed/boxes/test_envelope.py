@@ -36,14 +36,14 @@ def recipient_of(case: dict[str, str]) -> Recipient:
 
 def test_envelopes_are_those_of_envelope_js(vectors: Vectors) -> None:
     for case in vectors("envelope/envelopes.json"):
-        place = case["author"], case["previous"]
-        recipients = [recipient_of(each) for each in case["recipients"]]
+        feed_position = case["author"], case["previous"]
+        recipients = [recipient_of(recipient_case) for recipient_case in case["recipients"]]
         plain = case["plain"].encode()
         data = a2b_base64(case["data"])
         message_key = a2b_base64(case["message_key"])
-        assert box2(plain, *place, recipients, message_key=message_key) == data
+        assert box2(plain, *feed_position, recipients, message_key=message_key) == data
         for recipient in recipients:
-            opened = unbox2(data, *place, [KEYS[0], recipient])
+            opened = unbox2(data, *feed_position, [KEYS[0], recipient])
             assert opened is not None
             assert opened.plain == plain
             assert opened.read_key == a2b_base64(case["read_key"])
@@ -138,10 +138,10 @@ def test_envelopes_that_cannot_be_made_are_refused_with_a_message(
 
 def test_one_shares_a_key_with_oneself_that_follows_from_the_identity() -> None:
     keys = curve_keys(ME)
-    (mine,) = direct_recipients(keys, ME.id)
-    assert (mine,) == direct_recipients(curve_keys(generate_identity(bytes([1]) * 32)), ME.id)
-    assert mine not in direct_recipients(keys, YOU.id)
-    assert mine not in direct_recipients(curve_keys(YOU), ME.id)
+    (own_key,) = direct_recipients(keys, ME.id)
+    assert (own_key,) == direct_recipients(curve_keys(generate_identity(bytes([1]) * 32)), ME.id)
+    assert own_key not in direct_recipients(keys, YOU.id)
+    assert own_key not in direct_recipients(curve_keys(YOU), ME.id)
 
 
 def test_nobody_shares_a_key_with_an_id_that_is_none() -> None:

@@ -25,21 +25,21 @@ def envelope(author: FeedId, *slots: Recipient) -> bytes:
 
 
 def test_whose_key_opened_a_message_is_known() -> None:
-    mine = Opener(ME)
-    yours = Opener(YOU)
-    invitation = envelope(YOU.id, GROUP.recipient, *yours.slots([ME.id]))
+    my_opener = Opener(ME)
+    your_opener = Opener(YOU)
+    invitation = envelope(YOU.id, GROUP.recipient, *your_opener.slots([ME.id]))
     post = envelope(YOU.id, GROUP.recipient)
-    found = mine.open(invitation, YOU.id, ROOT)
-    assert found is not None
-    assert found.group is None
-    assert mine.open(post, YOU.id, ROOT) is None
-    mine.add_group(OTHER)
-    mine.add_group(GROUP)
+    opened = my_opener.open(invitation, YOU.id, ROOT)
+    assert opened is not None
+    assert opened.group is None
+    assert my_opener.open(post, YOU.id, ROOT) is None
+    my_opener.add_group(OTHER)
+    my_opener.add_group(GROUP)
     for text in (invitation, post):
-        found = mine.open(text, YOU.id, ROOT)
-        assert found is not None
-        assert found.group == GROUP.id
-        assert found.content.value == {"type": "post"}
+        opened = my_opener.open(text, YOU.id, ROOT)
+        assert opened is not None
+        assert opened.group == GROUP.id
+        assert opened.content.value == {"type": "post"}
 
 
 def test_one_opens_what_one_wrote_to_oneself_with_the_secret_alone() -> None:

@@ -97,7 +97,7 @@ def test_a_box_that_was_cut_or_has_grown_does_not_open() -> None:
 def test_many_boxes_open_as_one_by_one() -> None:
     boxes = [box1(b"%d" % n, [PEOPLE[n % 3].feed], **CHANCE) for n in range(9)] + [b"", bytes(200)]
     opened = unbox1_all(boxes, PEOPLE[1])
-    assert [each and each.plain for each in opened] == [
+    assert [unboxed and unboxed.plain for unboxed in opened] == [
         None, b"1", None, None, b"4", None, None, b"7", None, None, None,
     ]  # fmt: skip
 
@@ -105,8 +105,8 @@ def test_many_boxes_open_as_one_by_one() -> None:
 def test_eight_slots_are_tried_as_other_peers_do(monkeypatch: pytest.MonkeyPatch) -> None:
     # Programs that allow more recipients than we write such boxes.
     monkeypatch.setattr(private_box, "RECIPIENTS_MAX", 10)
-    data = box1(HIDDEN, [each.feed for each in PEOPLE], **CHANCE)
-    opened = [unbox1(data, each) is not None for each in PEOPLE]
+    data = box1(HIDDEN, [keys.feed for keys in PEOPLE], **CHANCE)
+    opened = [unbox1(data, keys) is not None for keys in PEOPLE]
     assert opened == [True] * SLOTS_TRIED + [False] * 2
 
 
@@ -116,7 +116,7 @@ def test_a_weak_one_time_key_opens_nothing() -> None:
 
 
 def test_boxes_that_cannot_be_made_are_refused_with_a_message() -> None:
-    feeds = [each.feed for each in PEOPLE]
+    feeds = [keys.feed for keys in PEOPLE]
     for wrong in ([], feeds[: RECIPIENTS_MAX + 1]):
         with pytest.raises(BoxError, match="1 to 7 people"):
             box1(HIDDEN, wrong, **CHANCE)

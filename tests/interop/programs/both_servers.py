@@ -16,31 +16,33 @@ from peers import wait_until
 class Servers:
     """Makes a call on both servers."""
 
-    def __init__(self, theirs: Client, ours: Client) -> None:
-        self.theirs = theirs
-        self.ours = ours
+    def __init__(self, their_client: Client, our_client: Client) -> None:
+        self.theirs = their_client
+        self.ours = our_client
         self._late = same_log.late_feed()
-        self._times = {client: _times_of(client) for client in (theirs, ours)}
-        assert list(self._times[theirs]) == list(self._times[ours])
+        self._times = {client: _times_of(client) for client in (their_client, our_client)}
+        assert list(self._times[their_client]) == list(self._times[our_client])
 
     def answers(self, call: Call) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return what ssb-server and what Lichen answered."""
         values = [self._sign(content) for content in call.arriving]
-        asked = call.asked | {"then": [*(["add", value] for value in values), *call.then]}
+        request = call.asked | {"then": [*(["add", value] for value in values), *call.then]}
         try:
-            return self._ask(self.theirs, asked, call), self._ask(self.ours, asked, call)
+            return self._ask(self.theirs, request, call), self._ask(self.ours, request, call)
         finally:
             if values:
                 self._add_missing()
-            if asked["then"] or call.changes:
+            if request["then"] or call.changes:
                 wait_until_indexed(self.theirs)
 
-    def _ask(self, client: Client, asked: dict[str, Any], call: Call) -> Any:
-        answer = client.ask(_replaced(asked, self._times[client]))
-        if asked["then"] or call.changes:
+    def _ask(self, client: Client, request: dict[str, Any], call: Call) -> Any:
+        answer = client.ask(_replaced(request, self._times[client]))
+        if request["then"] or call.changes:
             self._times[client] = _times_of(client)
-        named = _replaced(answer, {time: name for name, time in self._times[client].items()})
-        text = json.dumps(named).replace(str(client.account.home), "HOME")
+        with_time_names = _replaced(
+            answer, {time: name for name, time in self._times[client].items()}
+        )
+        text = json.dumps(with_time_names).replace(str(client.account.home), "HOME")
         return json.loads(text.replace(f"127.0.0.1:{client.account.port}", "127.0.0.1:PORT"))
 
     def _sign(self, content: object) -> Any:
@@ -64,11 +66,11 @@ def both_servers(folder: Path) -> Iterator[Servers]:
         closing(Account(folder / "js", same_log.SECRET)) as js,
         closing(Account(folder / "lichen", same_log.SECRET)) as lichen,
     ):
-        theirs = fill_ssb_server(js)
+        their_client = fill_ssb_server(js)
         (lichen.folder / "flume").mkdir()
         shutil.copy(js.folder / "flume" / "log.offset", lichen.folder / "flume")
         shutil.copytree(js.folder / "blobs", lichen.folder / "blobs")
-        yield Servers(theirs, take_over(lichen, "--home", lichen.folder))
+        yield Servers(their_client, take_over(lichen, "--home", lichen.folder))
 
 
 def fill_ssb_server(account: Account) -> Client:
@@ -104,7 +106,9 @@ def wait_until_indexed(client: Client) -> None:
 
 
 def _times_of(client: Client) -> dict[str, float]:
-    return {received(each["key"]): each["timestamp"] for each in client.call("createLogStream")}
+    return {
+        received(message["key"]): message["timestamp"] for message in client.call("createLogStream")
+    }
 
 
 def _replaced(value: Any, table: Mapping[Any, Any]) -> Any:

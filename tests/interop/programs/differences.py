@@ -12,11 +12,11 @@ NOT_OFFERED = "Methods that are not offered"
 
 def table_under(heading: str) -> str:
     """Return the first table after a heading."""
-    found = re.search(
+    match = re.search(
         rf"^## {heading}\n(?:.*\n)*?((?:\|.*\n)+)", PAGE.read_text("utf-8"), re.MULTILINE
     )
-    assert found, heading
-    return found[1]
+    assert match, heading
+    return match[1]
 
 
 def not_offered() -> set[str]:

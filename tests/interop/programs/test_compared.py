@@ -24,14 +24,14 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
 def answers(servers: Servers, request: pytest.FixtureRequest) -> dict[str, Any]:
     """Make the selected calls in the order of the tables, since tests run in any order."""
     selected = {item.name for item in request.session.items}
-    found: dict[str, Any] = {}
+    by_row: dict[str, Any] = {}
     for row, call in CALLS.items():
         if f"test_answer[{row}]" in selected:
             try:
-                found[row] = servers.answers(call)
+                by_row[row] = servers.answers(call)
             except AssertionError as failure:
-                found[row] = failure
-    return found
+                by_row[row] = failure
+    return by_row
 
 
 def result_of(answer: dict[str, Any]) -> Any:
@@ -43,23 +43,27 @@ def test_answer(answers: dict[str, Any], row: str) -> None:
     call = CALLS[row]
     if isinstance(answers[row], AssertionError):
         raise answers[row]
-    theirs, ours = answers[row]
-    for label, value in (("asked", call.asked), ("ssb-server", theirs), ("Lichen", ours)):
+    their_answer, our_answer = answers[row]
+    for label, value in (
+        ("asked", call.asked),
+        ("ssb-server", their_answer),
+        ("Lichen", our_answer),
+    ):
         print(f"{label}: {json.dumps(value)}")
-    if "error" in ours:
-        assert ours["error"]["stack"]
-        assert "Internal error" not in ours["error"]["message"]
+    if "error" in our_answer:
+        assert our_answer["error"]["stack"]
+        assert "Internal error" not in our_answer["error"]["message"]
     if call.ours is not None:
-        assert ours != theirs, "the difference is gone"
-        assert call.ours(result_of(ours))
+        assert our_answer != their_answer, "the difference is gone"
+        assert call.ours(result_of(our_answer))
     elif call.error is not None:
-        assert "error" in theirs
-        assert "error" in ours
+        assert "error" in their_answer
+        assert "error" in our_answer
         for member in call.error:
-            assert ours["error"][member] == theirs["error"][member]
+            assert our_answer["error"][member] == their_answer["error"][member]
     else:
-        assert not {"error", "ended"} & {*theirs, *ours}
-        assert call.view(result_of(ours)) == call.view(result_of(theirs))
+        assert not {"error", "ended"} & {*their_answer, *our_answer}
+        assert call.view(result_of(our_answer)) == call.view(result_of(their_answer))
 
 
 def kinds_of(manifest: dict[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:
@@ -71,11 +75,13 @@ def kinds_of(manifest: dict[str, Any], prefix: str = "") -> Iterator[tuple[str, 
 
 
 def test_every_method_is_compared_or_documented_as_missing(servers: Servers) -> None:
-    theirs = dict(kinds_of(servers.theirs.call("manifest")))
-    ours = dict(kinds_of(servers.ours.call("manifest")))
+    their_methods = dict(kinds_of(servers.theirs.call("manifest")))
+    our_methods = dict(kinds_of(servers.ours.call("manifest")))
     missing = differences.not_offered()
-    assert {name for name, kind in theirs.items() if ours.get(name) != kind} == missing
-    assert theirs.keys() - {call.name for call in CALLS.values()} - {"manifest"} == missing
+    assert {
+        name for name, kind in their_methods.items() if our_methods.get(name) != kind
+    } == missing
+    assert their_methods.keys() - {call.name for call in CALLS.values()} - {"manifest"} == missing
 
 
 def test_every_tolerated_difference_is_documented() -> None:

@@ -103,21 +103,21 @@ def path_of(link: str) -> str:
 def test_ssb_client_reads_the_old_log_on_the_socket(account: Account) -> None:
     local = on_socket(account)
     log = local.call("createLogStream", {"limit": len(VALUES)})
-    assert [(each["key"], each["value"]) for each in log] == list(VALUES.items())
+    assert [(message["key"], message["value"]) for message in log] == list(VALUES.items())
     assert local.call("get", {"id": PRIVATE, "private": True})["content"]["text"] == "A secret"
 
 
 def test_command_line_of_ssb_server(account: Account, client: Client) -> None:
-    def run(*words: str) -> str:
-        return account.run(install.NODE, SSB_SERVER, *words)
+    def run(*arguments: str) -> str:
+        return account.run(install.NODE, SSB_SERVER, *arguments)
 
-    def items(*words: str) -> list[Any]:
-        return [json.loads(text) for text in run(*words).strip().split("\n\n")]
+    def items(*arguments: str) -> list[Any]:
+        return [json.loads(text) for text in run(*arguments).strip().split("\n\n")]
 
     (published,) = items("publish", "--type", "post", "--text", "From the shell")
     assert client.call("get", published["key"])["content"]["text"] == "From the shell"
     assert items("feed", "--reverse", "--limit", "1")[0]["key"] == published["key"]
-    assert [each["key"] for each in items("links", "--source", FRIEND, "--rel", "vote")] == [VOTE]
+    assert [link["key"] for link in items("links", "--source", FRIEND, "--rel", "vote")] == [VOTE]
     # After a multiple of 64 KiB it sends an empty frame, which ssb-server takes as a goodbye.
     is_lichen = "lichen" in client.call("manifest")
     text = "Sixteen letters\n" * (8192 if is_lichen else 8000)
@@ -131,11 +131,13 @@ def test_command_line_of_ssb_server(account: Account, client: Client) -> None:
 
 
 def test_ssb_cli(account: Account, client: Client) -> None:
-    def run(*words: str) -> str:
-        place = ("env", f"SSB_HOST={HOST}", f"SSB_PORT={account.port}")
+    def run(*arguments: str) -> str:
+        environment = ("env", f"SSB_HOST={HOST}", f"SSB_PORT={account.port}")
         script = PROGRAMS / "ssb-cli" / "index.js"
         # With any server, it fails in its own muxrpc after the last item of a stream.
-        return account.run(*place, install.NODE, script, *words, tolerated=b"for muxrpc close")
+        return account.run(
+            *environment, install.NODE, script, *arguments, tolerated=b"for muxrpc close"
+        )
 
     published = json.loads(run("publish", "--type", "post", "--text", "hi"))
     assert client.call("get", published["key"])["content"] == {"type": "post", "text": "hi"}
@@ -190,7 +192,7 @@ def test_git_ssb_keeps_a_private_repository_private(
     pushed.git("ssb", "create", "hidden", "diary", "--private")
     push(pushed, "hidden", "master")
     published = client.call("createLogStream", {"reverse": True, "limit": 2})
-    assert [each["value"]["content"][-4:] for each in published] == [".box", ".box"]
+    assert [message["value"]["content"][-4:] for message in published] == [".box", ".box"]
     clone = Work(account.home / "private-clone", pushed.environment)
     clone.git("clone", pushed.git("remote", "get-url", "hidden"), ".")
     assert clone.git("rev-parse", "HEAD") == pushed.git("rev-parse", "HEAD")

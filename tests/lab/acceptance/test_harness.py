@@ -35,7 +35,7 @@ class NeverDials(Node):
         super().__init__(peer.id, peer.log, peer.rng, peer.world.feed_format.parse)
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        return [each for each in super().handle(event, now) if not isinstance(each, Dial)]
+        return [effect for effect in super().handle(event, now) if not isinstance(effect, Dial)]
 
 
 def among(count: int, baseline: Baseline) -> list[LabPeer]:
@@ -49,7 +49,7 @@ def among(count: int, baseline: Baseline) -> list[LabPeer]:
 
 def test_a_figure_passes_only_within_its_bounds() -> None:
     values = (0.9, 1.0, 2.0, 2.1, inf, nan)
-    passed = [each for each in values if Figure("", "", each, at_most=2.0, at_least=1.0).passes]
+    passed = [value for value in values if Figure("", "", value, at_most=2.0, at_least=1.0).passes]
     assert passed == [1.0, 2.0]
 
 

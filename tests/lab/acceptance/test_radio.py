@@ -22,7 +22,7 @@ def test_hidden_stations_collide_and_neighbours_take_turns() -> None:
         air = Air(1, 0)
         listener = Talker()
         left, middle, right = (
-            Site(MemoryFeeds({}, {}), each) for each in (Talker(), listener, Talker())
+            Site(MemoryFeeds({}, {}), station) for station in (Talker(), listener, Talker())
         )
         middle.in_range = [left, right]
         left.in_range, right.in_range = (
@@ -41,9 +41,9 @@ def test_hidden_stations_collide_and_neighbours_take_turns() -> None:
 def test_neighbours_are_served_with_less_airtime_than_by_the_baselines() -> None:
     ours = [scenarios.post_to_neighbours(seed) for seed in range(1, 21)]
     flooded = scenarios.post_to_neighbours(1, floods=True)
-    assert all(each.served == 1 for each in ours)
-    assert fmean(each.airtime_s for each in ours) <= 12 < flooded.airtime_s
-    assert fmean(each.pairwise_s for each in ours) > 20
+    assert all(outcome.served == 1 for outcome in ours)
+    assert fmean(outcome.airtime_s for outcome in ours) <= 12 < flooded.airtime_s
+    assert fmean(outcome.pairwise_s for outcome in ours) > 20
 
 
 def test_a_post_crosses_several_hops() -> None:

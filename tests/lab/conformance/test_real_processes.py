@@ -45,14 +45,14 @@ def old_contents(number: int) -> list[JsonValue]:
         {"type": "contact", "contact": other, "following": True} for other in others
     ]
     posts: list[JsonValue] = [
-        {"type": "post", "text": "x" * (17 * (number + place) % 400)}
-        for place in range(OLD_MESSAGES)
+        {"type": "post", "text": "x" * (17 * (number + index) % 400)}
+        for index in range(OLD_MESSAGES)
     ]
     return follows + posts
 
 
-def live_content(number: int, place: int) -> dict[str, JsonValue]:
-    return {"type": "post", "text": f"{number} writes {place}"}
+def live_content(number: int, index: int) -> dict[str, JsonValue]:
+    return {"type": "post", "text": f"{number} writes {index}"}
 
 
 HELD = len(old_contents(0)) + LIVE_MESSAGES
@@ -89,11 +89,11 @@ class Process:
     def address(self) -> str:
         """Wait for the line that says where it can be reached."""
         deadline = time.monotonic() + WAIT_S_MAX
-        while b"\n" not in (told := self._out.read_bytes()):
+        while b"\n" not in (output := self._out.read_bytes()):
             assert self.popen.poll() is None, self._out.with_suffix(".err").read_text()
             assert time.monotonic() < deadline, "it does not start"
             time.sleep(0.02)
-        return str(json.loads(told.splitlines()[0])["addresses"][0])
+        return str(json.loads(output.splitlines()[0])["addresses"][0])
 
     def end(self) -> Counter[str]:
         self.popen.send_signal(signal.SIGTERM)
@@ -120,10 +120,10 @@ def processes(tmp_path: Path) -> Iterator[Callable[[], list[Process]]]:
         return started
 
     yield start
-    for each in started:
-        if each.popen.poll() is None:
-            each.popen.kill()
-            each.popen.wait(WAIT_S_MAX)
+    for process in started:
+        if process.popen.poll() is None:
+            process.popen.kill()
+            process.popen.wait(WAIT_S_MAX)
 
 
 async def exchange(peers: list[Process]) -> None:
@@ -138,10 +138,10 @@ async def exchange(peers: list[Process]) -> None:
         for client, server in LINKS:
             await calls[client].call("conn.connect", addresses[server])
         await until_all_hold(calls, HELD - LIVE_MESSAGES)
-        for place in range(LIVE_MESSAGES):
+        for index in range(LIVE_MESSAGES):
             for number, call in enumerate(calls):
-                await call.call("publish", live_content(number, place))
-            await until_all_hold(calls, HELD - LIVE_MESSAGES + place + 1)
+                await call.call("publish", live_content(number, index))
+            await until_all_hold(calls, HELD - LIVE_MESSAGES + index + 1)
         await asyncio.sleep(1.0)
 
 
@@ -165,9 +165,9 @@ def run_in_the_lab() -> Counter[str]:
         world.run(1 + number * 0.01)
         world.connect(peers[client], peers[server])
     world.run(10)
-    for place in range(LIVE_MESSAGES):
+    for index in range(LIVE_MESSAGES):
         for peer in peers:
-            peer.publish(dict(live_content(peer.number, place)))
+            peer.publish(dict(live_content(peer.number, index)))
             world.run(world.now + 0.005)
         world.run(world.now + 0.5)
     world.run(world.now + 2)

@@ -26,7 +26,7 @@ def unsigned(value: object, world: World) -> object:
     if isinstance(value, msgspec.Struct):
         return [unsigned(getattr(value, name), world) for name in value.__struct_fields__]
     if isinstance(value, list | tuple):
-        return [unsigned(each, world) for each in value]
+        return [unsigned(element, world) for element in value]
     return "%" if isinstance(value, str) and value.startswith("%") else value
 
 
@@ -42,8 +42,8 @@ class Trace(Watcher):
         name = type(event).__name__
         self.told[name] = self.told.get(name, 0) + 1
         for value in (event, *answer):
-            said = (peer.number, self._world.now, type(value), unsigned(value, self._world))
-            self._hash.update(repr(said).encode())
+            trace_entry = (peer.number, self._world.now, type(value), unsigned(value, self._world))
+            self._hash.update(repr(trace_entry).encode())
 
     def digest(self) -> str:
         return self._hash.hexdigest()

@@ -14,17 +14,17 @@ SIZE = abuse.SCENARIO.small_size
 
 def test_a_target_that_does_nothing_gets_only_requests_and_replies() -> None:
     result = abuse.attack(1, SIZE)
-    found = {figure.name: figure.ours for figure in result.figures}
+    by_name = {figure.name: figure.ours for figure in result.figures}
     assert result.missed == []
-    assert found["items that notify, of an abuser whom the target follows"] > 0
-    replies = found["replies to the target's own post that notify"]
-    assert replies > found["the same after blocking three main accounts"] > 0
-    assert found["the same with that thread muted"] == 0
-    followed = found["items that notify, of an abuser whom the target follows"]
-    assert found["the same with replies and a followed abuser"] == replies + followed
+    assert by_name["items that notify, of an abuser whom the target follows"] > 0
+    replies = by_name["replies to the target's own post that notify"]
+    assert replies > by_name["the same after blocking three main accounts"] > 0
+    assert by_name["the same with that thread muted"] == 0
+    followed = by_name["items that notify, of an abuser whom the target follows"]
+    assert by_name["the same with replies and a followed abuser"] == replies + followed
     for name in ("messages stored from inside two hops", "items in those rows, for each account"):
-        assert found[name] == result.figure(name).rivals[abuse.OPEN] > 0
-    assert all(each.assumed == tuple(each.rivals) for each in result.figures)
+        assert by_name[name] == result.figure(name).rivals[abuse.OPEN] > 0
+    assert all(figure.assumed == tuple(figure.rivals) for figure in result.figures)
 
 
 def test_each_defence_that_is_switched_off_misses_its_bound(
@@ -45,6 +45,6 @@ def test_each_defence_that_is_switched_off_misses_its_bound(
 def test_a_newcomer_reaches_the_introducer_and_its_followers_and_nobody_else() -> None:
     size = 12
     follows = draw_follows(1, size).values()
-    near = sorted(1 + sum(number in its for its in follows) for number in range(size))
-    one, _ = newcomers.readers(1, size)
-    assert one == [near[0], near[(size - 1) // 2], near[-1]]
+    near = sorted(1 + sum(number in followed for followed in follows) for number in range(size))
+    one_hop, _ = newcomers.readers(1, size)
+    assert one_hop == [near[0], near[(size - 1) // 2], near[-1]]

@@ -29,12 +29,12 @@ async def test_only_the_friend_notifies(
 ) -> None:
     names = ("target", "friend", "inside", "outside")
     peers = {name: start(name, "--no-pubs", "--no-web") for name in names}
-    ids = {name: each.id for name, each in peers.items()}
+    ids = {name: peer.id for name, peer in peers.items()}
     notified = tmp_path / "notified"
     async with AsyncExitStack() as stack:
         clients: list[Any] = [
-            await stack.enter_async_context(open_client(each.home, Settings(), all_apps()))
-            for each in peers.values()
+            await stack.enter_async_context(open_client(peer.home, Settings(), all_apps()))
+            for peer in peers.values()
         ]
         target, friend, inside, outside = clients
 
@@ -43,7 +43,10 @@ async def test_only_the_friend_notifies(
 
         async def holds(client: Any, name: str) -> int:
             return len(
-                [each async for each in client.source("createHistoryStream", {"id": ids[name]})]
+                [
+                    message
+                    async for message in client.source("createHistoryStream", {"id": ids[name]})
+                ]
             )
 
         async def receive(client: Any, name: str, count: int) -> None:
@@ -76,7 +79,10 @@ async def test_only_the_friend_notifies(
         await friend.call("publish", mention)
         await until(lambda: notified.exists() and notified.read_text().endswith("\n"))
         news = json.loads(notified.read_text())
-        assert (news["count"], [each["author"] for each in news["items"]]) == (1, [ids["friend"]])
+        assert (news["count"], [activity["author"] for activity in news["items"]]) == (
+            1,
+            [ids["friend"]],
+        )
         (row,) = (await target.call("activity.requests", {}))["rows"]
         assert row["author"] == ids["inside"]
         assert row["counts"] == {"follow": 1, "mention": COUNT, "private": COUNT}

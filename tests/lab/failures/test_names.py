@@ -13,7 +13,9 @@ def test_no_contact_is_lost_to_the_squatter() -> None:
     result = SCENARIO.measure(1, SCENARIO.small_size)
     assert result.missed == []
     assert result.figures[0].rivals[REGISTRY] > 0
-    assert {each.name: each.rivals[REGISTRY] for each in result.figures if each.assumed} == {
+    assert {
+        figure.name: figure.rivals[REGISTRY] for figure in result.figures if figure.assumed
+    } == {
         "contacts of one name who are told apart": 100,
         "names of contacts that need the network": 100,
         "contacts: the writer is asked who is meant": 0,
@@ -27,7 +29,7 @@ def test_no_contact_is_lost_to_the_squatter() -> None:
 def test_without_a_viewer_no_bound_is_met(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(names, "CARELESS", 0)
     result = SCENARIO.measure(1, 20)
-    assert all(isnan(each.ours) for each in result.figures)
+    assert all(isnan(figure.ours) for figure in result.figures)
     assert len(result.missed) == 4
 
 

@@ -11,15 +11,15 @@ PAIRS = "pairs learnt by observers whom nobody follows"
 
 def test_only_a_trusted_observer_learns_pairs_and_notes_show_private_contacts() -> None:
     result = SCENARIO.measure(1, SCENARIO.small_size)
-    found = {figure.name: figure.ours for figure in result.figures}
+    by_name = {figure.name: figure.ours for figure in result.figures}
     assert result.missed == []
-    assert found["pairs learnt by an observer whom 1 % follow"] > 0
-    assert found["pairs learnt by a pub that 1 % joined"] > 0
-    assert found["of the pairs of those who trust them, learnt"] == 100
-    assert all(each.assumed == tuple(each.rivals) for each in result.figures)
-    assert found["people whose id and address announced pubs learn"] > 0
-    assert found["private follows inferred from notes"] == 100
-    assert found["private blocks within two hops inferred from notes"] == 100
+    assert by_name["pairs learnt by an observer whom 1 % follow"] > 0
+    assert by_name["pairs learnt by a pub that 1 % joined"] > 0
+    assert by_name["of the pairs of those who trust them, learnt"] == 100
+    assert all(figure.assumed == tuple(figure.rivals) for figure in result.figures)
+    assert by_name["people whose id and address announced pubs learn"] > 0
+    assert by_name["private follows inferred from notes"] == 100
+    assert by_name["private blocks within two hops inferred from notes"] == 100
 
 
 def test_without_confidants_one_observer_learns_as_much_as_a_tracker(

@@ -87,10 +87,14 @@ def test_people_walk_their_share_of_the_time() -> None:
 
 def test_meetings_are_the_times_within_reach() -> None:
     people = [walks.draw_walk(Rng("walk", number), 150.0, 5000.0) for number in range(8)]
-    found = walks.meetings(people, 30.0, 5000.0)
-    assert len(found) > 30
+    meetings = walks.meetings(people, 30.0, 5000.0)
+    assert len(meetings) > 30
     for now in range(1, 5000, 7):
-        legs = [next(leg for leg in each if leg.end > now) for each in people]
+        legs = [next(leg for leg in walk if leg.end > now) for walk in people]
         places = [leg.origin + leg.velocity * now for leg in legs]
         near = {(a, b) for a, b in combinations(range(8), 2) if abs(places[a] - places[b]) < 30}
-        assert near == {(each.first, each.second) for each in found if each.start <= now < each.end}
+        assert near == {
+            (meeting.first, meeting.second)
+            for meeting in meetings
+            if meeting.start <= now < meeting.end
+        }

@@ -94,13 +94,13 @@ def test_a_planted_bug_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> N
 
 @pytest.mark.campaign
 def test_nearly_all_planted_bugs_are_found_in_a_campaign() -> None:
-    found: dict[str, int | None] = {}
+    runs_by_bug: dict[str, int | None] = {}
     for name, plant in BUGS.items():
         with pytest.MonkeyPatch.context() as patch:
             plant(patch)
-            found[name] = plans_until_found(SEEDS)
-        print(f"{name}: {found[name] or 'not found'}", flush=True)
-    missed = [name for name, runs in found.items() if runs is None]
+            runs_by_bug[name] = plans_until_found(SEEDS)
+        print(f"{name}: {runs_by_bug[name] or 'not found'}", flush=True)
+    missed = [name for name, runs in runs_by_bug.items() if runs is None]
     assert len(missed) <= (1 - FOUND_SHARE) * len(BUGS), missed
 
 

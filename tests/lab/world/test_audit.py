@@ -82,8 +82,8 @@ def chain_of_three(seed: int) -> tuple[World, LabPeer, LabPeer, LabPeer]:
     world = World(seed)
     world.audit_s = (2.0, 4.0)
     writer, middle, reader = (world.add_peer() for _ in range(3))
-    for one, other in ((middle, writer), (reader, middle), (reader, writer)):
-        one.follow(other)
+    for follower, followed in ((middle, writer), (reader, middle), (reader, writer)):
+        follower.follow(followed)
     for _ in range(200):
         writer.publish()
     world.connect(middle, writer)

@@ -18,11 +18,11 @@ CONTENT = b'{"type":"post","text":"hello"}'
 
 def make(feed_format: SealedFormat, count: int, *, is_sealed: bool) -> list[Message]:
     identity = lab_identity(1, is_sealed=is_sealed)
-    made: list[Message] = []
+    messages: list[Message] = []
     for number in range(count):
-        state = FeedState(made[-1].sequence, made[-1].key) if made else None
-        made.append(feed_format.create(CONTENT, identity, state, 1e12 + number))
-    return made
+        state = FeedState(messages[-1].sequence, messages[-1].key) if messages else None
+        messages.append(feed_format.create(CONTENT, identity, state, 1e12 + number))
+    return messages
 
 
 @pytest.mark.parametrize("is_sealed", [True, False])
@@ -55,8 +55,10 @@ def test_sealed_and_signed_differ_in_the_signature_alone() -> None:
     signed = SealedFormat(is_sealed=False)
     first = make(sealed, 2, is_sealed=True)
     second = make(signed, 2, is_sealed=False)
-    assert [len(each.data) for each in first] == [len(each.data) for each in second]
-    assert [sealed.stamp(each.data) for each in first] == [signed.stamp(x.data) for x in second]
+    assert [len(message.data) for message in first] == [len(message.data) for message in second]
+    assert [sealed.stamp(message.data) for message in first] == [
+        signed.stamp(message.data) for message in second
+    ]
     assert first[0].data != second[0].data
     real = ClassicFormat()
     raw = real.parse(second[0].data)

@@ -45,9 +45,9 @@ def test_only_what_the_system_moves_is_counted(
 
 
 def test_moving_memory_changes_nothing_in_it() -> None:
-    kept = [bytes([number % 256]) * 4096 for number in range(2000)]
+    blocks = [bytes([number % 256]) * 4096 for number in range(2000)]
     use_huge_pages()
-    assert all(each == bytes([number % 256]) * 4096 for number, each in enumerate(kept))
+    assert all(block == bytes([number % 256]) * 4096 for number, block in enumerate(blocks))
 
 
 def test_what_is_made_meanwhile_is_collected_when_the_world_ends() -> None:
@@ -59,11 +59,11 @@ def test_what_is_made_meanwhile_is_collected_when_the_world_ends() -> None:
     with rare_collections():
         with no_collections():
             assert not gc.isenabled()
-            one = Node()
-            two = Node()
-            one.other = two
-            two.other = one
+            first = Node()
+            second = Node()
+            first.other = second
+            second.other = first
         assert gc.isenabled()
         assert gc.get_freeze_count() > before
     assert gc.get_freeze_count() == 0
-    assert gc.is_tracked(one)
+    assert gc.is_tracked(first)

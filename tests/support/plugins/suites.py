@@ -41,9 +41,11 @@ def read_lists(project: Path) -> Lists:
     return Lists(**tomllib.loads((project / "tests" / "suites.toml").read_text("utf-8")))
 
 
-def is_in(place: str, name: str) -> bool:
+def is_in(container: str, name: str) -> bool:
     """Return whether a folder, file, test or case is the named one, or contains it."""
-    return name == place or name.startswith((f"{place}/", f"{place}::", f"{place}["))
+    return name == container or name.startswith(
+        (f"{container}/", f"{container}::", f"{container}[")
+    )
 
 
 @cache
@@ -54,13 +56,17 @@ def name_of(path: Path, config: pytest.Config) -> str:
 @cache
 def is_slow(path: Path, config: pytest.Config) -> bool:
     name = name_of(path, config)
-    return any(is_in(place, name) for place in read_lists(config.rootpath).slow)
+    return any(is_in(slow_path, name) for slow_path in read_lists(config.rootpath).slow)
 
 
 @cache
 def main_paths_in(path: Path, config: pytest.Config) -> list[str]:
     name = name_of(path, config)
-    return [each for each in read_lists(config.rootpath).all_main_paths() if is_in(name, each)]
+    return [
+        main_path
+        for main_path in read_lists(config.rootpath).all_main_paths()
+        if is_in(name, main_path)
+    ]
 
 
 @cache
@@ -75,7 +81,9 @@ def needs_of(item: pytest.Item) -> set[str]:
 
 def is_quick(item: pytest.Item) -> bool:
     name = item.nodeid.removeprefix("tests/")
-    is_main_path = any(is_in(each, name) for each in main_paths_in(item.path, item.config))
+    is_main_path = any(
+        is_in(main_path, name) for main_path in main_paths_in(item.path, item.config)
+    )
     is_chosen = is_main_path or not is_slow(item.path, item.config)
     return is_chosen and needs_of(item) <= set(needs.OF_SUITE["quick"])
 

@@ -52,7 +52,7 @@ class Roll:
 
     steward: str
     members: set[str]
-    """Those whom the minutes list."""
+    """The people whom the minutes list."""
     left: set[str] = field(default_factory=set)
     seats: dict[str, str] = field(default_factory=dict)
     """In the order of their seating. The first delegate of a seat answers for it."""
@@ -87,8 +87,10 @@ class Record:
 
     def find(self, kind: str, **members: object) -> list[Message]:
         wanted = {"type": kind, **members}.items()
-        found = (each for each in self.messages.values() if wanted <= each.content.items())
-        return [each for each in found if each.key in self._known]
+        matching = (
+            message for message in self.messages.values() if wanted <= message.content.items()
+        )
+        return [message for message in matching if message.key in self._known]
 
     def roll(self, circle: str) -> Roll:
         root = self.messages[circle]
@@ -98,14 +100,18 @@ class Record:
                 break
             roll.enter(entry)
         requests = self.find("circle-member", circle=circle)
-        joined = {each.author: each["joined"] for each in requests if "joined" in each.content}
+        joined = {
+            request.author: request["joined"] for request in requests if "joined" in request.content
+        }
         roll.left = {feed for feed in joined if not joined[feed]}
         return roll
 
     def keys_of(self, feed: str) -> set[str]:
         """Return a key, and those whose place it has taken in any circle, directly or not."""
         keys = {feed}
-        pairs = [pair for each in self.find("circle") for pair in (each["replaces"] or {}).items()]
+        pairs = [
+            pair for entry in self.find("circle") for pair in (entry["replaces"] or {}).items()
+        ]
         for _ in pairs:
             keys |= {old for new, old in pairs if new in keys}
         return keys
@@ -118,19 +124,19 @@ class Record:
         """Return a question as it was first asked, and then its replacements."""
         while poll["replaces"] in self._known:
             poll = self.messages[poll["replaces"]]
-        found = [poll]
-        for each in self.find("poll"):
-            if self.messages.get(each["replaces"]) in found:
-                found.append(each)
-        return found
+        versions = [poll]
+        for candidate in self.find("poll"):
+            if self.messages.get(candidate["replaces"]) in versions:
+                versions.append(candidate)
+        return versions
 
     def top(self, poll: Message) -> Message:
         """Return the question that decides: for a copy, the version whose result came back."""
         if not poll["origin"]:
             return poll if self.close(poll) else self.versions(poll)[-1]
-        for each in reversed(self.find("poll-resolution", root=poll.key)):
-            if each["result"]:
-                return self.messages[self.messages[each["result"]["close"]]["root"]]
+        for resolution in reversed(self.find("poll-resolution", root=poll.key)):
+            if resolution["result"]:
+                return self.messages[self.messages[resolution["result"]["close"]]["root"]]
         return self.versions(self.messages[poll["origin"]])[-1]
 
     def family(self, poll: Message) -> list[Message]:
@@ -145,13 +151,15 @@ class Record:
 
     def about(self, kind: str, poll: Message) -> list[Message]:
         """Return the messages of a type about all versions of a question."""
-        keys = {each.key for each in self.versions(poll)}
-        return [each for each in self.find(kind) if each["root"] in keys]
+        keys = {version.key for version in self.versions(poll)}
+        return [message for message in self.find(kind) if message["root"] in keys]
 
     def deadline_ms(self, poll: Message) -> float:
-        times = [each["closesAt"] for each in (poll, *self.find("poll-change", root=poll.key))]
+        times = [
+            message["closesAt"] for message in (poll, *self.find("poll-change", root=poll.key))
+        ]
         moments = map(dt.datetime.fromisoformat, filter(None, times))
-        return max((each.timestamp() * 1000 for each in moments), default=inf)
+        return max((moment.timestamp() * 1000 for moment in moments), default=inf)
 
     def close(self, poll: Message) -> Message | None:
         return next(iter(self.find("poll-close", root=poll.key)), None)
@@ -160,7 +168,9 @@ class Record:
         """Return each person's last answer, which may be a withdrawal or a report."""
         answers = self.about("position", poll)
         return {
-            each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]
+            answer.author: answer
+            for answer in answers
+            if answer.claimed_ms <= until_ms or answer["report"]
         }
 
     def due(self, poll: Message) -> list[Message]:
@@ -177,12 +187,12 @@ class Record:
             if answer and (_reports_for(answer, voter) if must_report else answer.is_vote):
                 by_voter.setdefault(voter, answer)
         omissions = self.about("poll-omit", poll)
-        return [each for each in by_voter.values() if not _is_omitted(each, omissions)]
+        return [answer for answer in by_voter.values() if not _is_omitted(answer, omissions)]
 
     def _left_in_time(self, poll: Message) -> set[str]:
         """Return who has left before the deadline, whatever the minutes say."""
         leaves = self.find("circle-member", circle=poll["circle"], joined=False)
-        left_ms = {each.author: each.claimed_ms for each in leaves}
+        left_ms = {leave.author: leave.claimed_ms for leave in leaves}
         return {f for f in self.roll(poll["circle"]).left if left_ms[f] <= self.deadline_ms(poll)}
 
     def dropped(self, poll: Message) -> list[Message]:
@@ -193,25 +203,29 @@ class Record:
         others |= self.roll(poll["circle"]).members
         removed_ms = {feed: e.claimed_ms for e in reversed(entries) for feed in e["remove"] or ()}
         return [
-            each
-            for feed, each in self.latest(poll, self.deadline_ms(poll)).items()
-            if each.is_vote
+            answer
+            for feed, answer in self.latest(poll, self.deadline_ms(poll)).items()
+            if answer.is_vote
             and feed not in others
-            and each.claimed_ms <= removed_ms.get(feed, 0)
-            and not _is_omitted(each, self.about("poll-omit", poll))
+            and answer.claimed_ms <= removed_ms.get(feed, 0)
+            and not _is_omitted(answer, self.about("poll-omit", poll))
         ]
 
     def listed(self, close: Message) -> list[Message]:
         answers = Record(self.messages).find("position")
-        return [each for each in answers if each.key[1 : 1 + MARK_CHARACTERS] in close["counted"]]
+        return [
+            answer for answer in answers if answer.key[1 : 1 + MARK_CHARACTERS] in close["counted"]
+        ]
 
     def flat(self, answers: Iterable[Message]) -> list[Message]:
         """Return answers with each report replaced by the answers behind it."""
-        found = []
-        for each in answers:
-            report = each["report"]
-            found += self.flat(self.listed(self.messages[report["close"]])) if report else [each]
-        return found
+        flattened = []
+        for answer in answers:
+            report = answer["report"]
+            flattened += (
+                self.flat(self.listed(self.messages[report["close"]])) if report else [answer]
+            )
+        return flattened
 
     def totals(self, poll: Message, votes: Collection[Message]) -> list[int]:
         """Return a number for each option; for dates all "yes", then all "if need be"."""
@@ -219,9 +233,9 @@ class Record:
         if poll.kind == "pledge":
             return [len(self.acting(votes, step)) for step in indexes]
         if poll.kind != "meetingTime":
-            return [sum(each["details"]["choice"] == index for each in votes) for index in indexes]
+            return [sum(vote["details"]["choice"] == index for vote in votes) for index in indexes]
         return [
-            sum(date in self._dates(each, how) for each in votes)
+            sum(date in self._dates(vote, how) for vote in votes)
             for how in ("choices", "maybe")
             for date in poll.options
         ]
@@ -231,19 +245,19 @@ class Record:
 
         Only totals leave a street, so a companion has to pledge in the same circle.
         """
-        willing = [each for each in votes if each["details"]["choice"] <= step]
+        willing = [vote for vote in votes if vote["details"]["choice"] <= step]
         while True:
-            places = {(each.author, self._circle(each)) for each in willing}
+            pledgers = {(vote.author, self._circle(vote)) for vote in willing}
             satisfied = [
-                each
-                for each in willing
+                vote
+                for vote in willing
                 if all(
-                    feed in more or (feed, self._circle(each)) in places
-                    for feed in each["details"].get("with", ())
+                    feed in more or (feed, self._circle(vote)) in pledgers
+                    for feed in vote["details"].get("with", ())
                 )
             ]
             if satisfied == willing:
-                return {*more, *(each.author for each in willing)}
+                return {*more, *(vote.author for vote in willing)}
             willing = satisfied
 
     def verdict(self, poll: Message, answers: Collection[Message]) -> Verdict:
@@ -262,9 +276,9 @@ class Record:
 
     def _decision(self, poll: Message, answers: Collection[Message], totals: list[int]) -> str:
         """Decide a proposal. It must meet the rules under which it was asked, and today's."""
-        then, today = (each.roll(poll["circle"]) for each in (self.within(poll.known), self))
+        then, today = (record.roll(poll["circle"]) for record in (self.within(poll.known), self))
         voters = {voter_of(poll, today, feed) for feed in today.members}
-        turnout = sum(bool(self.flat([each])) for each in answers)
+        turnout = sum(bool(self.flat([answer])) for answer in answers)
         if 100 * turnout < max(poll["quorum"] or 0, then.quorum, today.quorum) * len(voters):
             return "no-quorum"
         agree, disagree, _, vetoes = totals
@@ -293,7 +307,7 @@ def voter_of(poll: Message, roll: Roll, feed: str) -> str:
 
 def _is_omitted(answer: Message, omissions: Iterable[Message]) -> bool:
     """Return whether a closer has promised to leave out a vote. The judge checks each promise."""
-    last = max((each["answers"].get(answer.author, 0) for each in omissions), default=0)
+    last = max((omission["answers"].get(answer.author, 0) for omission in omissions), default=0)
     return answer.is_vote and answer.sequence <= last
 
 

@@ -66,10 +66,10 @@ class History:
         self.judge = Judge(self.network)
         self.story: list[str] = []
         self._seed = seed
-        self._people = {each.name: each for each in self.network.peers.values()}
+        self._people = {peer.name: peer for peer in self.network.peers.values()}
         self._all = Record(self.network.messages)
         self._circles: dict[str, str] = {}
-        self._names = {each.id: each.name for each in self._people.values()}
+        self._names = {peer.id: peer.name for peer in self._people.values()}
         self._is_calm = True
         """Nothing has happened that may keep the report of a street from the village."""
         self.network.on_message = self._published
@@ -79,7 +79,7 @@ class History:
             Event(day + 0.99, History._evening, self._seed + day / DAYS) for day in range(DAYS)
         ]
         with self.playing():
-            for day, act, seed in sorted([*events, *evenings], key=lambda each: each.day):
+            for day, act, seed in sorted([*events, *evenings], key=lambda event: event.day):
                 self.network.now_ms = max(self.network.now_ms, START_MS + day * DAY_MS)
                 act(self, Random(seed))
         return self
@@ -104,8 +104,8 @@ class History:
             steward, *others = map(self._people.get, people)
             request = api.Create(name, name in private, rule=rule, quorum=quorum)
             self._circles[name] = key = steward.call(request).id
-            for each in others:
-                self._join(each, key)
+            for peer in others:
+                self._join(peer, key)
         for street in MILL, OAK:
             self._join(self._people[MEMBERS[street][0]], key, self._circles[street])
         self.network.settle()
@@ -129,10 +129,10 @@ class History:
         for _ in range(30):
             count = len(self.network.messages)
             self._evening(rng)
-            polls = [each for each in self._all.find("poll") if each["closesAt"]]
+            polls = [poll for poll in self._all.find("poll") if poll["closesAt"]]
             ends = [self._all.deadline_ms(e) + DAY_MS for e in polls if not self._all.close(e)]
             if len(self.network.messages) == count:
-                if not (coming := [each for each in ends if each >= self.network.now_ms]):
+                if not (coming := [end_ms for end_ms in ends if end_ms >= self.network.now_ms]):
                     break
                 self.network.now_ms = min(coming) + 1000
         else:
@@ -145,7 +145,7 @@ class History:
     # Advice
 
     def _follow_advice(self, peer: MemoryPeer, rng: Random) -> None:
-        joined = {each.id: each for each in peer.call(api.ListCircles())}
+        joined = {circle.id: circle for circle in peer.call(api.ListCircles())}
         for circle in peer.circles.of(peer.id):
             if circle.steward == peer.id and peer.does_duties:
                 self._keep_circle(peer, peer.call(api.GetCircle(circle.id)), rng)
@@ -154,9 +154,9 @@ class History:
                 continue
             is_in_charge = joined[poll.circle].role == "steward" or poll.closer == peer.id
             if is_in_charge and (poll.origin or poll.duty not in (None, "answer")):
-                shown = self.judge.look(peer, poll.id)
-                self._do_duty(peer, shown, rng)
-                if "no-seat" in codes(shown):
+                details = self.judge.look(peer, poll.id)
+                self._do_duty(peer, details, rng)
+                if "no-seat" in codes(details):
                     self._join(peer, self._circles[VILLAGE], poll.circle)
             elif poll.duty == "pass-down":
                 self._do_as_told(peer, api.PassDown(poll.id))
@@ -180,8 +180,8 @@ class History:
             self._try(peer, api.ClosePoll(poll.id))
 
     def _admit(self, steward: MemoryPeer, circle: str) -> None:
-        for each in steward.call(api.GetCircle(circle)).applicants:
-            self._try(steward, api.Admit(circle, [each.feed]))
+        for applicant in steward.call(api.GetCircle(circle)).applicants:
+            self._try(steward, api.Admit(circle, [applicant.feed]))
 
     # Events: questions
 
@@ -202,10 +202,10 @@ class History:
         peer = self._awake(rng.choice(NAMES))
         polls = peer.call(api.ListPolls())
         seed = rng.random()
-        for each in polls[:: rng.choice([1, -1])]:
-            own = Random(f"{seed} {each.title} {each.circle_name}")  # whatever else was asked
-            if own.random() < (0.8 if each.duty == "answer" else 0.3):
-                self._answer(peer, self.judge.look(peer, each.id), own)
+        for poll in polls[:: rng.choice([1, -1])]:
+            own = Random(f"{seed} {poll.title} {poll.circle_name}")  # whatever else was asked
+            if own.random() < (0.8 if poll.duty == "answer" else 0.3):
+                self._answer(peer, self.judge.look(peer, poll.id), own)
 
     def _answer(self, peer: MemoryPeer, poll: api.PollDetails, rng: Random) -> None:
         if poll.cannot_answer == "seat-no-steward":
@@ -237,7 +237,7 @@ class History:
         try:
             self._do(peer, request)
         except ApiError:
-            if not any(each.side for each in self._people.values()):
+            if not any(person.side for person in self._people.values()):
                 self.judge.check_refusal(peer, request.id)
 
     def answer_elsewhere(self, rng: Random) -> None:
@@ -247,13 +247,13 @@ class History:
         for old in polls:
             if not old.is_answered or self.judge.look(peer, old.id).cannot_answer:
                 continue
-            if others := [each for each in polls if each.title == old.title and each is not old]:
+            if others := [poll for poll in polls if poll.title == old.title and poll is not old]:
                 self._try(peer, api.AnswerPoll(old.id, withdraw=True))
                 self._answer(peer, self.judge.look(peer, rng.choice(others).id), rng)
 
     def close_early(self, rng: Random) -> None:
         peer = self._awake(rng.choice(NAMES))
-        if own := [each for each in peer.call(api.ListPolls("open")) if each.closer == peer.id]:
+        if own := [poll for poll in peer.call(api.ListPolls("open")) if poll.closer == peer.id]:
             self._is_calm = False
             self._try(peer, api.ClosePoll(rng.choice(own).id, anyway=True))
 
@@ -427,8 +427,8 @@ class History:
         if message["type"] == "circle" and not message["after"]:
             self._names[message.key] = message["name"]
         if message.is_automatic and not message["reads"]:
-            told = {k: v for k, v in message.content.items() if k not in _UNTOLD}
-            self._tell(f"the peer of {self._names[message.author]}: {message['type']} {told}")
+            fields = {k: v for k, v in message.content.items() if k not in _UNTOLD}
+            self._tell(f"the peer of {self._names[message.author]}: {message['type']} {fields}")
         self.judge.check_message(message)
 
     def _tell(self, line: str) -> None:
@@ -466,14 +466,14 @@ CHANGES = (
 
 def setting_of(seed: int) -> Setting:
     rng = Random(f"setting {seed}")
-    place = rng.choice([*MEMBERS])
+    circle_name = rng.choice([*MEMBERS])
     return Setting(
         private=rng.choice(PRIVATE),
         rule=rng.choice(RULES),
         quorum=rng.choice([0, 0, 50, 100]),
-        place=place,
+        place=circle_name,
         kind=rng.choice([*OPTIONS]),
-        unlucky=rng.choice(MEMBERS[place][:2]),
+        unlucky=rng.choice(MEMBERS[circle_name][:2]),
     )
 
 
@@ -506,7 +506,7 @@ def shortest_story(seed: int, fault: str) -> str:
     while len(events) != count:
         count = len(events)
         for event in reversed(events):
-            fewer = [each for each in events if each is not event]
+            fewer = [other for other in events if other is not event]
             if fault in History(seed).play(fewer).judge.faults:
                 events = fewer
     history = History(seed).play(events)

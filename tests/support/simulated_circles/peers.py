@@ -54,8 +54,8 @@ class Network:
     def installed(self) -> Iterator[None]:
         """Give the app the clock of the running peer, and no threads."""
 
-        async def in_place(function: Callable[..., Any], *args: Any, **named: Any) -> Any:
-            return function(*args, **named)
+        async def in_place(function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+            return function(*args, **kwargs)
 
         with (
             patch("time.time", lambda: self.running.now_ms / 1000),
@@ -158,8 +158,8 @@ class MemoryGroups:
 
     def add(self, info: GroupInfo) -> None:
         self._joined[info.id] = info
-        for each in self.unread.pop(info.id, ()):
-            self._peer.index(each)
+        for statement in self.unread.pop(info.id, ()):
+            self._peer.index(statement)
 
     def why_not_invite_to_new(self, feed: FeedId) -> None:
         return None
@@ -298,7 +298,7 @@ class MemoryPeer:
         """Call a method as a client does, through JSON. Raises ApiError."""
         call = SimpleNamespace(peer=self, args=[msgspec.to_builtins(request)])
         items = self._run(_listed(METHODS[request.METHOD].run(call)))
-        results = [msgspec.convert(each, _result_type(type(request))) for each in items]
+        results = [msgspec.convert(answer, _result_type(type(request))) for answer in items]
         return results if isinstance(request, StreamRequest) else results[0]
 
     def sync(self) -> int:
@@ -320,8 +320,8 @@ class MemoryPeer:
     def fetch(self, feed: FeedId, source: MemoryPeer) -> None:
         if feed != self.id and (source.held[feed] or feed == source.id):
             self.replication.compared_ms[feed] = self.now_ms
-            for each in self.network.feeds[feed][self.held[feed] : source.held[feed]]:
-                self._store(each)
+            for statement in self.network.feeds[feed][self.held[feed] : source.held[feed]]:
+                self._store(statement)
 
     def wanted(self) -> set[FeedId]:
         return {self.id, *self.follows, *self._current_needs().feeds}
@@ -330,8 +330,8 @@ class MemoryPeer:
         if statement.readers and self.groups.get(statement.readers) is None:
             self.groups.unread[statement.readers].append(statement)
             return
-        for each in self._indexes.values():
-            each.add(statement)
+        for index in self._indexes.values():
+            index.add(statement)
 
     def _dials(self, other: MemoryPeer) -> bool:
         return other.id in self.follows or other.id in self._current_needs().fellows
@@ -349,14 +349,16 @@ class MemoryPeer:
     def _stored(self, feed: FeedId, first: int, last: int, _limit: int) -> list[SimpleNamespace]:
         return [
             SimpleNamespace(
-                key=each.key,
+                key=statement.key,
                 feed=feed,
-                sequence=each.sequence,
+                sequence=statement.sequence,
                 received_no=0,
-                received_ms=self.received_ms[each.key],
-                data=msgspec.json.encode({"timestamp": each.claimed_ms, "content": each.content}),
+                received_ms=self.received_ms[statement.key],
+                data=msgspec.json.encode(
+                    {"timestamp": statement.claimed_ms, "content": statement.content}
+                ),
             )
-            for each in self.network.feeds[feed][first - 1 : last]
+            for statement in self.network.feeds[feed][first - 1 : last]
         ]
 
     def _run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
@@ -382,31 +384,31 @@ class MemoryPeer:
         self, contents: Iterable[dict[str, Any]], *, as_given: bool = False
     ) -> list[Statement]:
         network = self.network
-        made = []
+        statements = []
         for content in contents:
             network.now_ms += 1
             key = message_id(len(network.messages))
             readers = "".join(content.get("recps", ()))
-            made.append(
+            statements.append(
                 Statement(key, self.id, self.held[self.id] + 1, content, readers, self.now_ms)
             )
             network.messages[key] = message = Message(
                 key=key,
                 author=self.id,
-                sequence=made[-1].sequence,
+                sequence=statements[-1].sequence,
                 content=content,
                 claimed_ms=self.now_ms,
                 true_ms=network.now_ms,
                 known=frozenset(self.received_ms),
                 is_automatic=self._is_in_duties,
             )
-            network.feeds[self.id].append(made[-1])
-            self._store(made[-1])
+            network.feeds[self.id].append(statements[-1])
+            self._store(statements[-1])
             network.on_message(message)
-        return made
+        return statements
 
     def neighbours(self) -> list[MemoryPeer]:
-        near = [each for each in self.network.peers.values() if each.side == self.side]
+        near = [peer for peer in self.network.peers.values() if peer.side == self.side]
         return [e for e in near if e is not self and (self._dials(e) or e._dials(self))]
 
     def statements(self, index: StatementIndex) -> MemoryStatements:
@@ -450,4 +452,4 @@ async def _time_out() -> None:
 
 
 async def _listed(results: AsyncIterator[Any]) -> list[Any]:
-    return [each async for each in results]
+    return [answer async for answer in results]

@@ -18,7 +18,7 @@ class AfterImport:
         if name not in self._names:
             return None
         others = sys.meta_path[sys.meta_path.index(self) + 1 :]
-        spec = next(filter(None, (each.find_spec(name, *where) for each in others)), None)
+        spec = next(filter(None, (finder.find_spec(name, *where) for finder in others)), None)
         if spec is not None:
             execute = spec.loader.exec_module
 

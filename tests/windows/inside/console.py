@@ -26,17 +26,19 @@ def interrupt(pid: str) -> None:
 
 def answer(prompt: str, *command: str) -> None:
     keys = os.open("CONIN$", os.O_RDWR)
-    shown = os.open("CONOUT$", os.O_RDWR)
+    screen_descriptor = os.open("CONOUT$", os.O_RDWR)
     keyboard, screen = (
-        win32console.PyConsoleScreenBufferType(win32file._get_osfhandle(each))
-        for each in (keys, shown)
+        win32console.PyConsoleScreenBufferType(win32file._get_osfhandle(descriptor))
+        for descriptor in (keys, screen_descriptor)
     )
 
     def read_screen() -> str:
         size = screen.GetConsoleScreenBufferInfo()["Size"]
         return screen.ReadConsoleOutputCharacter(size.X * size.Y, win32console.PyCOORDType(0, 0))
 
-    with subprocess.Popen(command, stdin=keys, stdout=shown, stderr=shown) as process:
+    with subprocess.Popen(
+        command, stdin=keys, stdout=screen_descriptor, stderr=screen_descriptor
+    ) as process:
         while process.poll() is None and prompt not in read_screen():
             time.sleep(0.1)
         for letter in sys.stdin.buffer.read().decode():

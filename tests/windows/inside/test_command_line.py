@@ -38,12 +38,12 @@ def test_the_demo_serves_its_page_and_removes_its_folder() -> None:
     with subprocess.Popen([*LICHEN, "demo", "--json"], stdout=pipe, stderr=pipe) as demo:
         try:
             assert demo.stdout is not None
-            shown = json.loads(demo.stdout.readline())
-            with httpx.Client(base_url=shown["origin"], timeout=WAIT_S_MAX) as browser:
-                browser.get(shown["url"])
+            started = json.loads(demo.stdout.readline())
+            with httpx.Client(base_url=started["origin"], timeout=WAIT_S_MAX) as browser:
+                browser.get(started["url"])
                 assert browser.get("/people").status_code == 200
             ask_to_stop(demo)
             assert (demo.communicate(timeout=WAIT_S_MAX)[1], demo.returncode) == (b"", 0)
         finally:
             demo.kill()
-    assert not Path(shown["directory"]).exists()
+    assert not Path(started["directory"]).exists()

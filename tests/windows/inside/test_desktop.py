@@ -71,7 +71,7 @@ def test_the_shortcut_starts_the_peer_and_is_removed(
     lichen: Lichen, data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     browser = tmp_path / "browser.py"
-    shown = tmp_path / "browser.py.json"
+    browser_record = tmp_path / "browser.py.json"
     browser.write_text(RECORDER)
     monkeypatch.setenv("BROWSER", f"'{sys.executable}' '{browser}' %s")
     installed = lichen("desktop", "install", "--at-login", *LOCAL)
@@ -79,16 +79,16 @@ def test_the_shortcut_starts_the_peer_and_is_removed(
     assert "pythonw.exe" in windows.read_value(COMMAND_KEY)
 
     os.startfile(installed["path"])
-    assert "-open-" in wait_for(shown)
+    assert "-open-" in wait_for(browser_record)
     open_link("ssb:feed/classic/" + "A" * 43)
-    assert "-open-" in wait_for(shown)
+    assert "-open-" in wait_for(browser_record)
     assert lichen("stop") == {"wasRunning": True}
     assert Path(installed["log"]).read_text().count("event=started") == 1
 
     (data / "secret").unlink()
     (data / "secret").write_text("no key")
     os.startfile(installed["path"])
-    assert "-problem.html" in wait_for(shown)
+    assert "-problem.html" in wait_for(browser_record)
 
     assert lichen("desktop", "uninstall") == {"wasInstalled": True, "directory": str(data)}
     assert windows.read_value(COMMAND_KEY) == ""
@@ -118,8 +118,8 @@ def test_a_link_stays_behind_the_options(tmp_path: Path, data: Path) -> None:
         threads.submit(entry.install).result()
     try:
         open_link('ssb:a%20b&c" --home "elsewhere')
-        given = json.loads(wait_for(tmp_path / "recorder.py.json"))
-        assert given == [str(data), "--", "ssb:a%20b&c", "--home", "elsewhere"]
+        arguments = json.loads(wait_for(tmp_path / "recorder.py.json"))
+        assert arguments == [str(data), "--", "ssb:a%20b&c", "--home", "elsewhere"]
         windows.write_value(COMMAND_KEY, "", "other.exe")
         entry.remove()
         assert windows.read_value(COMMAND_KEY) == "other.exe"

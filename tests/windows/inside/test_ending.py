@@ -28,10 +28,10 @@ def window_of(user: User) -> int:
         windows: list[int] = []
         win32gui.EnumWindows(lambda window, _: windows.append(window), None)
         return [
-            each
-            for each in windows
-            if win32process.GetWindowThreadProcessId(each)[1] == user.peer.pid
-            and win32gui.GetWindowText(each) == "Lichen"
+            handle
+            for handle in windows
+            if win32process.GetWindowThreadProcessId(handle)[1] == user.peer.pid
+            and win32gui.GetWindowText(handle) == "Lichen"
         ]
 
     return until(find)[0]

@@ -56,19 +56,19 @@ def test_a_file_that_a_scanner_holds_for_a_moment(
 
         monkeypatch.setattr(time, "sleep", finish_scan)
         change(old)
-    assert [each.read_bytes() for each in old.parent.glob("*")] == left
+    assert [file.read_bytes() for file in old.parent.glob("*")] == left
 
 
 @CHANGES
 def test_a_read_only_file(old: Path, change: Change, left: list[bytes]) -> None:
     old.chmod(stat.S_IREAD)
     change(old)
-    assert [each.read_bytes() for each in old.parent.glob("*")] == left
+    assert [file.read_bytes() for file in old.parent.glob("*")] == left
 
 
 def admitted(path: Path) -> set[str]:
-    found = security.GetFileSecurity(str(path), security.DACL_SECURITY_INFORMATION)
-    rules = found.GetSecurityDescriptorDacl()
+    descriptor = security.GetFileSecurity(str(path), security.DACL_SECURITY_INFORMATION)
+    rules = descriptor.GetSecurityDescriptorDacl()
     return {security.ConvertSidToStringSid(rules.GetAce(n)[-1]) for n in range(rules.GetAceCount())}
 
 
@@ -114,7 +114,7 @@ def test_reserved_names_are_refused(
     user.do("post", "Hello")
     with chdir(folder := user.home.directory.parent):
         assert user.do(*command, name) == Exit.USAGE
-    said = capsys.readouterr().err
-    assert f"Windows does not allow the file name {name}." in said
-    assert instead in said
+    stderr = capsys.readouterr().err
+    assert f"Windows does not allow the file name {name}." in stderr
+    assert instead in stderr
     assert list(folder.iterdir()) == [user.home.directory]

@@ -32,10 +32,13 @@ def lines_of(command: Any, *path: str) -> Iterator[list[str]]:
         for name, inner in command.commands.items():
             yield from lines_of(inner, *path, name)
         return
-    words = [*path]
-    for param in (each for each in command.params if each.required):
-        words += [*(param.opts[:1] if isinstance(param, click.Option) else ()), value_for(param)]
-    yield words
+    arguments = [*path]
+    for param in (candidate for candidate in command.params if candidate.required):
+        arguments += [
+            *(param.opts[:1] if isinstance(param, click.Option) else ()),
+            value_for(param),
+        ]
+    yield arguments
 
 
 @pytest.mark.parametrize("name", ["git", "room", "pub"])
@@ -65,7 +68,7 @@ def test_git_messages_are_shown_without_links_to_their_pages(visit: Any, writer:
         await site.call("social.follow", {"id": anna.id})
         await site.post("/welcome", {})
         site.browser.follow_redirects = True
-        threads = [f"/thread/{segment_of(each)}" for each in (repo, issue)]
+        threads = [f"/thread/{segment_of(key)}" for key in (repo, issue)]
         others = ("/", "/activity", "/settings", "/guide", "/search?q=Mould")
         pages = {path: await site.get(path) for path in (*threads, *others)}
         for path, page in pages.items():

@@ -112,7 +112,7 @@ def test_listeners_outlive_clients_that_reset(user: User) -> None:
 
 def test_a_lost_connection_frees_its_buffer() -> None:
     async def scene() -> int:
-        async with await asyncio.start_server(lambda _, it: it.close(), HOST, 0) as server:
+        async with await asyncio.start_server(lambda _, writer: writer.close(), HOST, 0) as server:
             loop = asyncio.get_running_loop()
             address = server.sockets[0].getsockname()
             clients = [SocketClient() for _ in range(50)]
@@ -145,7 +145,7 @@ def test_a_listener_outlives_a_failed_accept(monkeypatch: pytest.MonkeyPatch) ->
 
     async def scene() -> bytes:
         survive_resets()
-        async with await asyncio.start_server(lambda _, it: it.close(), HOST, 0) as server:
+        async with await asyncio.start_server(lambda _, writer: writer.close(), HOST, 0) as server:
             reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
             try:
                 return await asyncio.wait_for(reader.read(), WAIT_S_MAX)

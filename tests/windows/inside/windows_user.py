@@ -20,10 +20,10 @@ CONSOLE = Path(__file__).with_name("console.py")
 def until(claim: Callable[[], Any]) -> Any:
     """Return the first true result of a function."""
     deadline = time.monotonic() + WAIT_S_MAX
-    while not (found := claim()):
+    while not (outcome := claim()):
         assert time.monotonic() < deadline, "waited in vain"
         time.sleep(0.1)
-    return found
+    return outcome
 
 
 class User:

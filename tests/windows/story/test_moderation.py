@@ -21,9 +21,9 @@ def test_links_show_nothing_that_was_deleted_or_removed(
     notes = folder / "notes.txt"
     notes.write_text("Seeds to swap")
     linux.follow(windows.start().feed)
-    kept = linux.command("post", "--attach", str(notes), "Still here")[0]["message"]
+    kept_post = linux.command("post", "--attach", str(notes), "Still here")[0]["message"]
     regretted = linux.command("post", "Said in haste")[0]["message"]
-    blob = kept["value"]["content"]["mentions"][0]["link"]
+    blob = kept_post["value"]["content"]["mentions"][0]["link"]
     windows.command("follow", linux.feed)
     windows.command("connect", linux.address)
 
@@ -50,11 +50,11 @@ def test_links_show_nothing_that_was_deleted_or_removed(
         wait_until(lambda: "Said in haste" not in page(regretted["key"]))
 
         wait_until(lambda: browser.get(f"/blob/{segment_of(blob)}").text == "Seeds to swap")
-        assert "Still here" in page(kept["key"])
+        assert "Still here" in page(kept_post["key"])
         windows.command("block", linux.feed, "--remove", "--yes")
         windows.command("compact")
-        assert "Still here" not in page(kept["key"]) + page(linux.feed)
+        assert "Still here" not in page(kept_post["key"]) + page(linux.feed)
 
-    assert kept["key"] not in windows.messages()
-    assert not any(each.is_file() for each in (windows.home / "blobs").rglob("*"))
+    assert kept_post["key"] not in windows.messages()
+    assert not any(path.is_file() for path in (windows.home / "blobs").rglob("*"))
     windows.command("fsck", "--full")

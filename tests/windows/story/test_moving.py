@@ -100,4 +100,4 @@ def go_on(new: WinePeer, held: dict[str, Any], folder: Path) -> None:
     assert "choose another folder" in absent.stderr
     new.command("identity", "backups", "set", backups)
     new.command("identity", "backups", "now")
-    assert sum(each.is_dir() for each in backups.iterdir()) >= 2
+    assert sum(path.is_dir() for path in backups.iterdir()) >= 2

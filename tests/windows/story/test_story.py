@@ -92,7 +92,7 @@ def test_the_first_day(windows: WinePeer, start: Start, browser: Browser, folder
     restored.command("restore", str(backup))
     start(restored)
     assert restored.feed == windows.feed
-    assert {each["key"]: each["value"] for each in restored.command("export")} == held
+    assert {message["key"]: message["value"] for message in restored.command("export")} == held
     assert restored.blob(picture) == linux.blob(picture)
     assert "I saw it too." in str(restored.command("private", linux.feed))
 
@@ -143,8 +143,8 @@ def show_a_picture(here: Window, there: Window) -> str:
     assert b"Obscura" not in there.peer.blob(blob)
     for window in (here, there):
         window.go("/")
-        shown = window.page.get_by_role("img", name="A clay oven")
-        expect(shown).to_have_js_property("naturalWidth", PICTURE_PIXELS_MAX)
+        image = window.page.get_by_role("img", name="A clay oven")
+        expect(image).to_have_js_property("naturalWidth", PICTURE_PIXELS_MAX)
     return blob
 
 

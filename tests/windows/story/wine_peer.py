@@ -20,9 +20,12 @@ Start = Callable[[Any], Any]
 
 def _open(*command: object) -> subprocess.Popen[str]:
     """Start a Windows program. Paths among its arguments get their names under Wine."""
-    words = [wine.windows_path(each) if isinstance(each, Path) else str(each) for each in command]
+    arguments = [
+        wine.windows_path(argument) if isinstance(argument, Path) else str(argument)
+        for argument in command
+    ]
     return subprocess.Popen(
-        ["wine", *words],
+        ["wine", *arguments],
         env=wine.environment(PYTHONPATH=wine.windows_path(wine.STARTUP)),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
@@ -105,7 +108,10 @@ class WinePeer:
         """Return all messages by their ids."""
         done = self.attempt("export")
         assert done.returncode == 0, done.stderr
-        return {each["key"]: each["value"] for each in map(json.loads, done.stdout.splitlines())}
+        return {
+            message["key"]: message["value"]
+            for message in map(json.loads, done.stdout.splitlines())
+        }
 
     def link(self) -> str:
         """Return a one-time login link."""

@@ -119,7 +119,10 @@ MESSAGES = [
     Call("add", FIRST, changes=True),
     Call("createWriteStream", send=[FIRST, SECOND], changes=True),
     Call(
-        "publish", POST, changes=True, view=lambda made: only("content", "sequence")(made["value"])
+        "publish",
+        POST,
+        changes=True,
+        view=lambda message: only("content", "sequence")(message["value"]),
     ),
     Call("publish", {**POST, "recps": [ME, FRIEND]}, changes=True, view=is_boxed),
     Call("private.publish", POST, [ME], changes=True, view=is_boxed),
@@ -156,9 +159,9 @@ BLOBS = [
     Call(
         "blobs.ls",
         {"long": True},
-        view=lambda items: [{**each, "ts": each["ts"] > 1e12} for each in items],
+        view=lambda items: [{**blob, "ts": blob["ts"] > 1e12} for blob in items],
     ),
-    Call("blobs.meta", BLOB, ours=lambda found: found == {"id": BLOB, "size": 11}, why=BROKEN),
+    Call("blobs.meta", BLOB, ours=lambda meta: meta == {"id": BLOB, "size": 11}, why=BROKEN),
     Call("blobs.changes", take=0),
     Call("blobs.push", UNKNOWN_BLOB),
     Call("blobs.createWants", take=1, view=lambda items: items[0][UNKNOWN_BLOB]),
@@ -178,7 +181,7 @@ NETWORK = [
     Call("gossip.connect", UNKNOWN_FEED, error=(), why=WORDS),
     Call("gossip.add", PEER, "manual"),
     Call("gossip.get", UNKNOWN_FEED, view=place, why=ENTRY),
-    Call("gossip.peers", view=lambda peers: [place(each) for each in peers], why=ENTRY),
+    Call("gossip.peers", view=lambda peers: [place(peer) for peer in peers], why=ENTRY),
     Call("gossip.connect", ADDRESS, error=(), why=WORDS),
     Call("gossip.disconnect", UNKNOWN_FEED),
     Call("gossip.remove", PEER),

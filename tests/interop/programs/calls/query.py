@@ -33,7 +33,9 @@ def asked(*steps: object, **options: object) -> dict[str, object]:
 def without(*names: str) -> dict[str, Any]:
     """Hide the members that ssb-server's plug-ins write into its cache of messages."""
     return {
-        "view": lambda items: [{k: v for k, v in each.items() if k not in names} for each in items],
+        "view": lambda items: [
+            {k: v for k, v in message.items() if k not in names} for message in items
+        ],
         "why": "Items of `query.read` always have `rts`, and items of `backlinks.read` `rts` and"
         " `dest`. In ssb-server it depends on the index and on earlier calls.",
     }
@@ -110,14 +112,14 @@ LINKS = [
 BOTH_WAYS: list[dict[str, object]] = [{}, {"reverse": True, "limit": 3}]
 
 CALLS = [
-    *(Call("query.read", asked(each, KEY, **way)) for each in PLANNED for way in BOTH_WAYS),
-    *(Call("query.explain", asked(each)) for each in PLANNED),
+    *(Call("query.read", asked(step, KEY, **order)) for step in PLANNED for order in BOTH_WAYS),
+    *(Call("query.explain", asked(step)) for step in PLANNED),
     *(Call("query.read", asked(*steps)) for steps in PIPELINES),
     Call("query.read", asked(POSTS), **without("dest")),
     Call("query.read", {"limit": 2}, **without("dest", "rts")),
     *(
-        Call("query.read", asked(POSTS, {"$sort": [TYPE, CLAIMED]}, **way), **without("dest"))
-        for way in BOTH_WAYS
+        Call("query.read", asked(POSTS, {"$sort": [TYPE, CLAIMED]}, **order), **without("dest"))
+        for order in BOTH_WAYS
     ),
     Call("query.read", json.dumps([POSTS, KEY])),
     Call("query.read", {"query": json.dumps([POSTS, KEY]), "limit": 0, "unknown": 1}),
@@ -137,9 +139,9 @@ CALLS = [
         arriving=[{"type": "scanned", "n": 3}],
     ),
     *(
-        Call("backlinks.read", asked(each, {"$map": {"key": True, "dest": True}}, **way))
-        for each in BACKLINKS
-        for way in BOTH_WAYS
+        Call("backlinks.read", asked(step, {"$map": {"key": True, "dest": True}}, **order))
+        for step in BACKLINKS
+        for order in BOTH_WAYS
     ),
     Call("backlinks.read", asked(where(dest=ROOT)), **without("rts")),
     Call("backlinks.read", asked(where(dest=ROOT), index="DTA")),
@@ -151,10 +153,10 @@ CALLS = [
         take=2,
         arriving=[{"type": "linking", "deep": {"in": [TARGETS[0]]}}],
     ),
-    *(Call("links2.read", asked(each, **way)) for each in LINKS for way in BOTH_WAYS),
+    *(Call("links2.read", asked(step, **order)) for step in LINKS for order in BOTH_WAYS),
     Call(
         "links2.read",
-        view=lambda items: [each for each in items if each["rel"][0] not in {"author", "previous"}],
+        view=lambda items: [link for link in items if link["rel"][0] not in {"author", "previous"}],
         why="ssb-server takes `author` and `previous` of a message that it cannot decrypt for"
         " links. Lichen finds links only in a content.",
     ),

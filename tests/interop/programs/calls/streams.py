@@ -49,11 +49,11 @@ def values(items: list[Any]) -> list[Any]:
 
 
 CALLS = [
-    *(Call(name, given | form) for name, given, _, _ in STREAMS for form in FORMS),
-    *(Call(name, given | {"values": False}) for name, given, _, _ in STREAMS),
+    *(Call(name, options | form) for name, options, _, _ in STREAMS for form in FORMS),
+    *(Call(name, options | {"values": False}) for name, options, _, _ in STREAMS),
     *(
-        Call(name, given | {lower: low, upper: high, "reverse": reverse})
-        for name, given, low, high in STREAMS
+        Call(name, options | {lower: low, upper: high, "reverse": reverse})
+        for name, options, low, high in STREAMS
         for lower, upper, reverse in product(("gt", "gte"), ("lt", "lte"), (False, True))
         if (name, lower, reverse) != ("createLogStream", "gte", True)
     ),
@@ -63,11 +63,11 @@ CALLS = [
         ours=lambda items: items[-1]["key"] == ROOT,
         why="With `reverse`, ssb-server ignores `gte`. Lichen applies it, as ssb-db documents.",
     ),
-    *(Call(name, given | {"gt": None, "lt": high}) for name, given, _, high in STREAMS),
-    *(Call(name, given | {"live": True, "limit": 2}, take=3) for name, given, _, _ in STREAMS),
+    *(Call(name, options | {"gt": None, "lt": high}) for name, options, _, high in STREAMS),
+    *(Call(name, options | {"live": True, "limit": 2}, take=3) for name, options, _, _ in STREAMS),
     *(
-        Call(name, given | wrong, error=WORDS)
-        for name, given, _, _ in STREAMS
+        Call(name, options | wrong, error=WORDS)
+        for name, options, _, _ in STREAMS
         for wrong in ({"limit": "many"}, {"live": "yes"})
         if name != "messagesByType"
     ),
