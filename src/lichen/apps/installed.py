@@ -85,7 +85,7 @@ def app_in_traceback(error: BaseException) -> str | None:
 
     The command line then reports a bug in that app, and not in Lichen.
     """
-    # With the final dot, a package matches itself and its modules, but no longer name.
+    # With the final dot, the package "notes" matches itself and "notes.app", but not "notes2".
     modules = [f"{frame.f_globals.get('__name__')}." for frame, _ in walk_tb(error.__traceback__)]
     involved = (
         app
@@ -96,7 +96,10 @@ def app_in_traceback(error: BaseException) -> str | None:
 
 
 def can_load(package: str) -> bool:
-    """Return whether a peer can run a package's app, even if its commands are broken."""
+    """Return whether a package's ``APP`` can be imported. ``check_app`` may still refuse it.
+
+    The command line asks this to tell a broken app from one in which only commands are broken.
+    """
     try:
         _import_app(package)
     except Exception:  # noqa: BLE001 (code of others can fail in any way)

@@ -12,6 +12,9 @@ The lookup uses an index of *skeletons*, so its cost does not depend on the numb
 skeleton is a name without case, accents, spaces and common look-alike letters. *Shapes* are such
 keys too, but cover the look-alikes of all alphabets. A *mark* is a number that stands for a feed.
 
+People also have names in circles, first given when they *asked* to join. ``asked_names`` has one
+for each person without a better name, and ``given_names`` all that they have in private circles.
+
 Anybody can take any name. So where no contact has the name exactly, contacts with a similar one are
 candidates too: those who had it before, have it as one word of theirs, or have a look-alike.
 """

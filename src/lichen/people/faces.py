@@ -3,11 +3,11 @@
 Anybody can give anybody a name or a picture, so a person's *face* depends on the *viewer*. A page
 calls ``faces`` once for all its people, which takes a few queries.
 
-``rank_users`` chooses the name. Its ``source`` is, in order of precedence: ``private`` and ``mine``
-(the viewer's private and public name for the person), ``circle`` (several of the viewer's follows
-agree), ``owner`` (the person's own) and ``others``. A name that the person gave in one of the
-viewer's circles is used if they have no public name, or only one from ``others``. Names cannot
-break the line or change the text direction.
+``ranked_names`` chooses the name. Its ``source`` is, in order of precedence: ``private`` and
+``mine`` (the viewer's private and public name for the person), ``circle`` (several of the viewer's
+follows agree; this is unrelated to circles with members), ``owner`` (the person's own) and
+``others``. A name that the person gave in one of the viewer's circles is used if they have no
+public name, or only one from ``others``. Names cannot break the line or change the text direction.
 
 The picture is the one that the viewer gave, else the person's own, else the most common one.
 Strangers have no say about the viewer and the viewer's follows.
@@ -66,13 +66,14 @@ class Face(msgspec.Struct, frozen=True):
 
     ``is_own_name`` means that the person chose the name, ``is_petname`` that the viewer did.
     Otherwise ``namers`` lists the closest of the ``namer_count`` people who use it. ``source`` is
-    the rule that selected it, and ``own_name`` is the person's own choice in any case. Behind a
-    private name, that may be one that only their circles know.
-    ``image_source`` says who chose the picture: ``mine``, ``owner`` or ``others``.
+    the rule that selected it, and ``own_name`` is the person's own choice in any case. If the
+    viewer has named the person in private, ``own_name`` may be a name that only the person's
+    circles know. ``image_source`` says who chose the picture: ``mine``, ``owner`` or ``others``.
     ``looks_like`` is somebody the viewer knows who has or had a confusable name. ``has_namesake``
     means that one of them, or another of the faces asked for, is shown with such a name.
 
-    ``host`` keeps the person's key, and is shown as ``host_name``. Never publish either.
+    ``host`` is whoever runs the person's peer for them and holds their secret key, and
+    ``host_name`` is that host's name. Never publish either.
 
     ``replaced_by`` is set only within a circle, whose steward has admitted that key in place of
     this one. The rest is then the face of that key.

@@ -249,7 +249,8 @@ class PageServer(ABC):
         changes_before = visit.service.store.local.changes
         try:
             answer: Answer
-            # While the peer catches up on its circles, a progress bar stands in for their pages.
+            # While many messages of the owner's circles (people who decide together) have yet to be
+            # stored or indexed, their pages would be wrong, and a progress bar is shown instead.
             if waiting := await waiting_page(page, visit):
                 answer = waiting
             elif is_form:
@@ -335,8 +336,9 @@ class PageServer(ABC):
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
-        # The warning that old keys can read a sent form is given once, so it waits for a whole page
-        # that somebody looks at.
+        # A form may have encrypted something for the old key of a person who has moved to a new
+        # identity. The warning, which lists those keys from ``sealed_for``, is given once, so it
+        # waits for a whole page that somebody looks at.
         is_seen = not (answer.is_part or visit.is_kept)
         if is_seen and (old_keys := self._form_questions.take_warning(visit, path)):
             data["sealed_for"] = old_keys
@@ -787,8 +789,9 @@ def _too_large(request: Request, visit: OwnVisit) -> tuple[str, str]:
 async def _handle_form(page: Page, app: App, visit: OwnVisit, item: Item | None = None) -> Answer:
     """Run a form's page and, unless the form is shown again, wait until its changes are saved.
 
-    So a failed write is reported instead of success. A draft is waited for only if it is all that
-    was sent, which is answered with ``Sent``: the browser stores it if the peer cannot.
+    So a failed write is reported instead of success. The write of a draft is waited for only if the
+    page answers with ``Sent``, as it does when just a draft was sent. The browser then learns of a
+    failure, and stores the draft itself.
     """
     with track_writes() as writes, sent_item(item), waiting_briefly():
         answer = await page.function(visit.for_app(app.name))

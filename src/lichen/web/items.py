@@ -50,7 +50,10 @@ from lichen.words import N_
 ITEM = "outbox-item"
 EPOCH = "outbox-epoch"
 REPLACES_FIELD = "outbox-replaces"
-"""In an answer to a poll, the field with the own answer that the browser showed at the time."""
+"""The field of a vote in a circle's poll that names the sender's earlier vote, which it replaces.
+
+That is the vote which the browser showed when the new one was cast.
+"""
 REASON_CHARACTERS_MAX = 200
 """The longest reason: at most 2,400 bytes when encoded.
 

@@ -108,6 +108,7 @@ class Places:
             if len(names) > 1:
                 is_polled = not self._polled.isdisjoint(names)
                 total = partial(self._sum, names)
+                # ``is_everyday`` lets paired devices use the watch too.
                 live.add(Watch(",".join(names), total, is_polled=is_polled, is_everyday=True))
 
     async def tabs(self, visit: OwnVisit, path: str, *, counts: bool = True) -> list[Tab]:

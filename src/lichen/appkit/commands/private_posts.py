@@ -72,8 +72,9 @@ async def write_to_people(
             out.info(_("Readable by you and: {people}").format(people=readers))
         else:
             out.info(_("Readable by you alone."))
-        # A circle's steward can admit a member's new key in place of a lost one. That is only the
-        # steward's word, so it warns and refuses nothing.
+        # A circle's steward, who keeps its list of members, can admit a member's new key in place
+        # of a lost one. That is only the steward's word, so the post still goes to the old key,
+        # with a warning.
         for old, new in (sent.replaced or {}).items():
             sentence = _(
                 "Your circle has admitted a new identity in place of {name}. "
@@ -103,7 +104,7 @@ async def write_to_group(
         )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
-    # A peer that has run since before an update sends no count. ``people`` lacks the owner.
+    # A peer that has run since before an update sends no count. ``people`` lacks the sender.
     count = sent.reader_count or len(sent.people) + 1
     people = (
         WORDS.ngettext("at least {n} person", "at least {n} people", count)

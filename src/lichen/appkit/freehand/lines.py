@@ -15,7 +15,8 @@ typed one. What has been found is *masked*: overwritten with ``DAY`` or ``_TIME`
 "numbered" (Sat 16) or "decimal" (16.01).
 
 This module guesses, so the writer should see a preview; ``doubts.py`` has the notices for it. What
-it does not read is left to the *released grammar* of ``spans.py``, which commands use.
+it does not read is left to the *released grammar* of ``spans.py``, which commands use, and which
+cannot change because scripts rely on it.
 """
 
 import datetime as dt
@@ -324,7 +325,8 @@ def is_date(parts: Parts) -> bool:
 def find_date(text: str, zone: Zone, now_ms: float) -> Span | None:
     """Return the date that is the whole of a text, for callers that show no preview.
 
-    Returns None for any other text, and for a date that needs a preview: 3.4, 3/4 or "mar. 13".
+    Returns None for any other text, and for a date that needs a preview: 3.4 may be a time or an
+    amount, 3/4 may have the day or the month first, and "mar. 13" may name a weekday or a month.
     """
     parts = find_parts(tidied(text), spans.moment_in(now_ms, zone).date())
     if parts is None or parts.form == "decimal" or any(map(days.weekday_or_month, parts.days)):

@@ -2,7 +2,8 @@
 
 The inbox holds *events*, the messages that concern the owner, by kind and newest first. An ``Item``
 is an event with its text, ready to show. An *update* is an event that another app has added. A
-``received_no`` is a position in this peer's log.
+*request* (``is_request``) comes from somebody unknown and answers nothing of the owner's, and is
+listed apart. A ``received_no`` is a position in this peer's log.
 
 Each kind has a *read mark* on this machine: the ``received_no`` up to which it is read. Updates can
 appear without a message, so each is numbered and marked on its own. A mention or reply is also read

@@ -14,7 +14,7 @@ that a deputy has founded a *continuation*, a new circle in the old one's place,
 join that too.
 
 Consents are saved in the note ``JOINING``, a small value on this computer, and are changed under
-the lock of that name.
+the lock of that name. ``folded`` waits briefly until the newest messages are indexed.
 """
 
 import asyncio
@@ -32,7 +32,7 @@ from lichen.words import N_
 from lichen.words.words import DAY_S
 
 CONSENT_S_MAX = 90 * DAY_S
-"""How long a consent lasts. A peer waits as long for the circle of a friend link."""
+"""How long a consent lasts: as long as a peer waits for a circle that an invite link names."""
 
 
 class Consent(msgspec.Struct, frozen=True):
@@ -200,7 +200,11 @@ def _wait_of(peer: Peer, consent: Consent) -> Wait | None:
 
 
 async def duties(peer: Peer) -> list[Duty]:
-    """Return what ``resume`` would publish, for Home to list while signing awaits the owner."""
+    """Return the requests to join that ``resume`` would publish now.
+
+    After a restore, background work signs nothing until the owner allows it. The first page, Home,
+    lists meanwhile what is held back.
+    """
     circle_ids = await asyncio.to_thread(
         lambda: [_circle_to_ask(peer, consent) for consent in _saved_consents(peer)]
     )

@@ -43,7 +43,10 @@ class InvitedCircle(Hidden, frozen=True):
     others: tuple[FeedId, ...]
     """Who is known to have the group's key for another reason than this circle."""
     earlier_names: tuple[str, ...] = ()
-    """All names of the circle and of the matched one that it continues. A consent to any holds."""
+    """All names that the circle has had, and those of the earlier one that the invitation matched.
+
+    The owner's consent to join holds if it was given under any of them.
+    """
 
 
 class _Evidence(Hidden, frozen=True):
@@ -87,8 +90,9 @@ def invited_circle(peer: Peer, message: MsgId) -> InvitedCircle | None:
     if first is None:
         return None
     latest = _followed_by_inviter(first, evidence.circles, evidence.inviter)
-    # The invitation has only the group's first key. After a change of key, that does not open a
-    # renaming, so the inviter's text is the better name.
+    # The invitation has only the group's first key. If the key has changed since (``removals.keys``
+    # lists the later ones), the first cannot decrypt a later renaming, so the inviter's text is the
+    # better name.
     newer_name = _first_line(evidence.text) if latest.removals.keys and not named else ""
     others = _other_readers(evidence, latest) - {peer.id}
     names = sorted(_all_names([first, latest]))

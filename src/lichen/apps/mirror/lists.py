@@ -60,7 +60,7 @@ def choose(peer: Peer, **changes: object) -> bool:
     # created for them, because its presence starts the mirror's background work.
     if after != before or peer.note(CHOICES):
         peer.set_note(CHOICES, to_json(after))
-        peer.shared(first_choice).set()
+        peer.shared(first_choice).set()  # wakes that work, if it awaits the first choice
     return after != before
 
 
@@ -78,15 +78,16 @@ def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
 def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Claim]:
     """Return other people's recent claims to hold a feed.
 
-    A claim counts only if this peer replicates its author anyway, as within the owner's hops, or
-    the author is ``chosen`` by the owner for the mirror. So a followed list cannot add witnesses of
-    its own.
+    A claim counts only if this peer replicates its author anyway, such as a follow of a follow, or
+    the author is ``chosen`` by the owner for the mirror. So a followed list cannot raise the number
+    of copies by naming feeds that then claim to hold one.
     """
     since_ms = time.time() * 1000 - CLAIM_MS_MAX
     sql = "SELECT * FROM mirror_lists WHERE feed = ? AND held > 0 AND said_ms > ?"
     return [
         claim
         for claim in _claims(peer, sql, feed, since_ms)
+        # The feed's author has the original and no copy, and the caller counts this peer's own.
         if claim.owner not in (feed, peer.id)
         and (claim.owner in chosen or peer.replicates(claim.owner))
         and not is_blocked(peer, claim.owner)
@@ -129,7 +130,8 @@ def unpublished(peer: Peer, kept: Mapping[FeedId, FeedId]) -> list[JsonValue]:
     The list is empty if there is nothing to publish.
     """
     published = {claim.feed: claim for claim in claims_by(peer, peer.id)}
-    # Each is the member of the content, the feed, and the count. None removes a feed from the list.
+    # Each has a key of the content ("feeds" or "copies"), a feed, and its count of messages. A
+    # count of None removes the feed from the list.
     changes: list[tuple[str, FeedId, int | None]] = [
         ("feeds", feed, None) for feed in published if feed not in kept
     ]

@@ -5,7 +5,8 @@ It is read for the owner's *network*, which says whom they follow and what they 
 are in ``queries/``; the web pages for the same data are in ``pages/threads.py``.
 
 A number that ends in ``_no``, and the cursor ``before``, is a position in this peer's log, which is
-in order of receipt. ``folded`` waits briefly until the views have the newest messages.
+in order of receipt. ``folded`` waits briefly until the views, the tables built from the log, have
+the newest messages.
 """
 
 import asyncio
@@ -69,6 +70,7 @@ async def _page_since(
 
     A post's shown time is never after its receipt, so reading stops at messages received earlier.
     """
+    # ``last_no_at`` includes the given time, and a message received at ``since_ms`` is not old.
     last_old_no = peer.log.last_no_at(since_ms - 1)
     recent: list[cards.Card] = []
     while True:

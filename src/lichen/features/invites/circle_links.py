@@ -153,8 +153,9 @@ class CircleLinks(Part):
 
     async def _can_invite(self, circle: Circle) -> bool:
         """Return whether the owner is still a member of a circle that nobody has continued."""
-        # A deputy has started a new circle in this one's place. The deputy's peer would admit
-        # whoever enters the old circle, without asking its owner.
+        # A deputy has started a new circle in this one's place. The deputy's peer admits the old
+        # circle's members to the new one by itself, so a link to the old circle would let somebody
+        # in without the deputy's agreement.
         if await asyncio.to_thread(self._peer.circles.is_continued, circle):
             return False
         own_id = self._context.keyring.id
@@ -200,8 +201,8 @@ class CircleLinks(Part):
             # The app ``circles`` admits the newcomer and removes the replaced member in one entry.
             if link.in_place_of and circle.steward == self._context.keyring.id:
                 return
-            # For example, the group's key has changed, and the newcomer's peer is not yet known to
-            # follow such a change.
+            # For example, the group's key has changed, and the newcomer's peer has not yet said
+            # that its version can use a changed key.
             if not await asyncio.to_thread(self._peer.circles.can_admit, circle, feed):
                 return
             await self._admit(circle, feed)

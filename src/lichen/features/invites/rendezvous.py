@@ -256,7 +256,8 @@ def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircl
     if service.home.server_kind == "pub":
         message = N_("This is the folder of a pub, which does not have this command.")
         raise ApiError("unreachable", message, N_("Next: {command}", command="lichen pub invite"))
-    # A street is a circle with a host. If it has a site, the friend can join there.
+    # ``streets`` describes those of the owner's circles that have a host. If this one has a site,
+    # the host's web address, the friend can join there.
     streets = service.circle_feeds.needs.streets
     if circle and any(street.circle == circle.id and street.sites for street in streets):
         hint = N_("Send the link of the circle's poster instead, or ask its host for a link.")

@@ -52,7 +52,7 @@ _ASK_FOR_NEW = N_("Ask a member for a new poster.")
 
 
 class SiteCall(Hidden, frozen=True, omit_defaults=True):
-    """The body of a call."""
+    """The body of a call. ``Hidden`` keeps its fields out of logs."""
 
     feed: FeedId
     proof: str
@@ -146,6 +146,8 @@ async def open_site(service: Service, link: SiteLink) -> FriendLink | PeerAddres
     host = PeerAddress(sites.site_address(link.website, reply.host), reply.host)
     if (poster := reply.poster) is None:
         return host
+    # The host is the only helper (``doors``) that takes the request, so there is no ``tag``, the
+    # key with which further helpers are checked.
     terms = LinkedPoster(until_ms=poster.until_ms, doors=(host.peer,), tag="", id=poster.id)
     return FriendLink(host, seed=b"", circle=poster.circle, poster=terms)
 

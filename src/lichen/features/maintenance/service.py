@@ -232,6 +232,7 @@ def restore_result(work: Restore, home: Home) -> api.Restored:
         manifest=work.manifest,
         blobs_damaged=work.blobs_damaged,
         blobs_missing=work.blobs_missing,
+        # Friend links that were revoked, since they may have been used after the backup.
         links_closed=work.links_closed,
         members=work.members or UNSET,
         messages_unread=work.messages_unread,
@@ -299,7 +300,7 @@ async def disk_usage(service: Service, request: api.GetDiskUsage) -> api.DiskUsa
     """Return the disk usage and the largest feeds. Raises ApiError."""
     if request.limit < 1:
         raise ApiError("usage", N_("The number of feeds must be a whole number above 0."))
-    # The name "" gives the ``Peer`` that belongs to no app.
+    # A ``Peer`` is the running peer as one app (an extension) sees it. The name "" is for no app.
     storage = service.peer_for("").storage
     feeds = await storage.largest(request.limit)
     return api.DiskUsage(

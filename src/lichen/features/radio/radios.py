@@ -82,7 +82,8 @@ class Radios(Part):
     async def add(self, setup: Setup) -> None:
         """Add a modem, or change its settings. Raises ApiError."""
         earlier = self.setups().get(setup.device)
-        # The board would fall back to its firmware's frequency at its next start.
+        # A modem with the MeshCore firmware is given its frequency at each connection. Without that
+        # setting, it would fall back to the firmware's own at its next start.
         if earlier and earlier.meshcore and not setup.meshcore:
             raise ApiError(
                 "usage",
@@ -220,8 +221,9 @@ class Radios(Part):
         now = asyncio.get_running_loop().time()
         unknown_at = self._ledger.unknown_at
         budget = Budget(setup.duty, self._spent(setup))
-        # A budget with just the unknown use, to see whether that still counts. Any positive amount
-        # will do; ``duty`` is 0 for a modem that only listens, whose use is thus never unknown.
+        # A budget with just the unknown use, to see whether that still counts. Only whether its
+        # seconds are above 0 matters, so ``duty`` stands in for them. That is 0 for a modem that
+        # only listens, whose use is thus never unknown.
         unknown = Budget(setup.duty, [] if unknown_at is None else [(unknown_at, setup.duty)])
         stopped = ModemStatus(
             **msgspec.structs.asdict(setup),
@@ -242,6 +244,7 @@ class Radios(Part):
         with suppress(OSError):
             created_s = (self._context.home.directory / ORIGIN_FILE).stat().st_mtime
             is_recent = time.time() - created_s < HOUR_S
+            # ``last_no_at`` is 0 if no message had been received by that time.
             return is_recent and self._context.store.log.last_no_at(created_s * 1000) > 0
         return False
 

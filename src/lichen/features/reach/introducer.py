@@ -3,7 +3,8 @@
 An *introducer* connects friends who can reach it, but not each other. A *tunnel* is a pair of
 calls, one on each friend's connection, between which it forwards bytes that it cannot read. The
 *core* (``gossip/calls/introducer.py``) decides who gets a tunnel. This module forwards and counts
-the bytes, and tells the core whether to serve. ``Reach`` owns it. Nothing is served with a proxy.
+the bytes, and tells the core whether to serve. ``Reach`` owns it. A peer that is set to connect
+through a SOCKS proxy, such as Tor, does not serve.
 
 The friends' connections also carry replication, so none is ever paused for a tunnel. A tunnel's
 bytes wait apart from the receiver's socket, and take turns with replication. The friends control
@@ -68,7 +69,8 @@ class _Outlet:
     open, and is empty afterwards.
     """
 
-    is_full = True  # makes ``Tunnels`` check every item against ``QUEUE_BYTES_MAX``
+    is_full = True
+    """Always true, since ``Tunnels`` enforces ``QUEUE_BYTES_MAX`` only for a full receiver."""
 
     def __init__(self, call: RelayedCall) -> None:
         self.ends: dict[int, End[_Outlet]] = {}

@@ -210,6 +210,8 @@ def _prune(
     One that the owner has renamed or copied is neither counted nor deleted. Each is read before it
     is deleted, which yields the progress. A damaged one is deleted.
     """
+    # ``find_backups`` also returns the searched folder itself, if a backup's files lie directly in
+    # it. That folder holds the new backup, and is not pruned.
     old_backups = [
         backup
         for backup in find_backups(new_backup.parent)

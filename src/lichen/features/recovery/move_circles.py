@@ -44,6 +44,7 @@ POLL_S = 0.05
 
 def may_publish(service: "Service") -> bool:
     """Return whether the own feed is neither paused, forked nor waiting for its newest messages."""
+    # ``CERTAIN`` has the reasons for which the gate refuses to sign any message at all.
     return service.gate.reason() not in CERTAIN
 
 
@@ -51,14 +52,15 @@ async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[Mo
     """Return the circles with other members whose steward is ``old``, or was until just now.
 
     ``is_cut`` says that the owner disowns the end of the old feed, as after a theft. The new
-    identity will not decrypt that end, nor a hand-over that follows it, and so cannot return to a
-    private circle's group.
+    identity does not decrypt the disowned messages, and a hand-over published now would be among
+    them. So it cannot return to the group in which a private circle lives.
     """
     peer = service.peer_for("")
     can_sign = old == peer.id and may_publish(service)
     await peer.circles.folded()
-    # The wait above is brief. If the index still lacks own messages, wait until it has them, or the
-    # owner could move without being offered the hand-over of a circle.
+    # ``circles.folded`` waits only briefly for messages to be indexed (folded). If the index still
+    # lacks own messages, wait without a time limit, or the owner could move without being offered
+    # the hand-over of a circle.
     if can_sign and not await asyncio.to_thread(peer.circles.has_feed, old):
         folded = service.store.wait_folded(CIRCLES.public.name, CIRCLES.private.name)
         await asyncio.wrap_future(folded)
@@ -72,6 +74,8 @@ async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[Mo
             candidates=candidates,
             heir=None if circle.steward == old else circle.steward,
             needs_new_group=is_cut and circle.group is not None,
+            # A poster is a reusable link for asking to join. The peers of these members may be too
+            # old to show its requests, which matters if one becomes the steward.
             without_posters=[
                 feed for feed in circle.members if circle.poster and not circle.knows_posters(feed)
             ],
@@ -121,7 +125,9 @@ async def hand_over_circles(
     """
     due = _due_hand_overs(circles, heirs)
     chosen = [circle for circle in circles if circle.id in due]
-    for circle in chosen:  # all before the first, since a hand-over cannot be taken back
+    # ``check_heir`` raises for an heir with an obstacle. All are checked before the first
+    # hand-over, since that cannot be taken back.
+    for circle in chosen:
         texts.check_heir(circle, due[circle.id])
     # Circles are an app, whose method is called by name, within this process.
     client = OfflineClient(service)

@@ -129,10 +129,12 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     name = shown_name(upload.name)
     if not data:
         raise ApiError("usage", N_("The file {name} is empty.", name=name))
+    # Formats such as JPEG XL fail ``is_picture``, and would be stored with their metadata.
     refuse_unsupported(data)
     if not is_private:
-        # With the setting "Public network" off, a form asks before it stores a public file. Do that
-        # before the work of scaling.
+        # With the setting "Public network" off, a web form needs its sender's consent to store a
+        # public file. This raises an error that becomes the question, and so comes before the work
+        # of scaling. Outside a form, nobody is asked.
         peer.public_network.require_consent("file")
     if is_picture(data):
         data = await prepare_pages(data)

@@ -142,6 +142,7 @@ def with_profiles(
             face = replace(face, told_by=told_by[feed], has_namesake=feed != peer.id)
         if feed in left_ms:
             face = replace(face, left_ms=left_ms[feed])
+        # ``is_petname`` means that the viewer chose the name, so the person imitates nobody.
         if feed in imitated and feed != peer.id and not face.is_petname:
             face = replace(face, looks_like=imitated[feed])
         if face.host and face.host in names:
@@ -191,7 +192,8 @@ def _with_given_name(face: Face, given_name: str) -> Face:
     """Return a face with the name that its person gave in a circle, if they gave one."""
     if not given_name or (face.is_own_name and face.name == given_name):
         return face
-    # The viewer has named this person, in public or in private, and that name stays.
+    # A name that the viewer gave stays. ``is_petname`` covers those for other people, public or
+    # private; the source also covers a private name for the viewer themselves.
     if face.is_petname or face.source == "private":
         return replace(face, own_name=given_name, is_own_name=face.name == given_name)
     # As a source, "owner" is the person who is shown. What was known about the replaced name goes.

@@ -72,8 +72,9 @@ class Replication:
     def sync_with(self, people: Iterable[FeedId]) -> None:
         """Exchange feeds with people in this run, unless either blocks the other.
 
-        Their feeds are fetched, and hidden from strangers. They are also met like the members of a
-        private circle: in rooms, and by the owner's host. They gain no trust by it.
+        Their feeds are fetched, and hidden from strangers. Like the members of a private circle,
+        they are dialled in rooms, and the owner's host, if there is one, treats them as the owner's
+        contacts. They gain no trust by it.
         """
         feeds = tuple(sorted(people))
         # A holder of its own, so that this does not replace the app's ``fetch_feeds``.
@@ -178,8 +179,9 @@ class Replication:
         now_s = time.time()
 
         def is_met(person: FeedId, computer: FeedId) -> bool:
-            # How much of the person's feed their computer had. Their own id is tried first, since
-            # somebody who has moved out names their host until their next message.
+            # How much of the person's feed their computer had. The person's own peer is tried
+            # first: if they have left their host for a computer of their own, ``computers`` still
+            # gives that host until their next message.
             lengths = (core.shown_by(peer, person, since_s, now_s) for peer in (person, computer))
             length = next((length for length in lengths if length is not None), None)
             return person in here or (length is not None and length <= log.received(person))
@@ -230,7 +232,10 @@ class Replication:
         return self._context.shell.phone_clocks.estimates()
 
     def phone_news(self) -> asyncio.Event:
-        """Return an event that is set when a phone next tells a time that is a minute later."""
+        """Return an event that is set when the time that phones report has advanced by a minute.
+
+        The minute counts from the report that set the previous event.
+        """
         return self._context.shell.phone_clocks.news()
 
     def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
@@ -247,9 +252,9 @@ class Replication:
     def cut_off(self, hosts: Mapping[FeedId, FeedId], from_s: float, to_s: float) -> set[FeedId]:
         """Return the hosted people whose host was absent at some point between two Unix times.
 
-        ``hosts`` is ``Peer.hosts()``; the members who run here are added. Another host counts only
-        if it has ever told its uptime, and then also while it is silent for over a day.
-        Thread-safe.
+        ``hosts`` is ``Peer.hosts()``; the members who run here are added. Another host reports its
+        absences itself, and one that has never reported counts as present. If its last report is
+        over a day old, it counts as absent since then. Thread-safe.
         """
         shell = self._context.shell.host or self._context.shell
         here = shell.keyring.id

@@ -47,7 +47,12 @@ EARLY_CLOCK_BYTES_MAX = 1 << 20  # read before the first dial; the rest follows 
 FORGOTTEN_MAX = 1000  # the latest peers whose address the user has removed
 READ_MESSAGES = 200  # pub messages at a time, so that the event loop is not held up
 CALM_S = 5.0  # between two scans of a growing log: a new pub is not urgent
-SCAN_S_MAX = 60.0  # hops, proxy and publishing guard change without a new message
+SCAN_S_MAX = 60.0
+"""The longest wait for a new message before the next scan.
+
+The proxy, the publishing guard and the hops (how many follows away a feed may be) can change
+without one.
+"""
 PER_AUTHOR_MAX = 8  # the latest of each author, so that nobody fills the list alone
 PER_PUB_MAX = 4  # addresses of one pub, as many as the core retains
 OFFERED_MAX = 500  # addresses in all: most pubs in an old log are gone, and each costs dials
@@ -197,7 +202,8 @@ class Candidates:
     def _recall_clocks(self, bytes_max: int) -> None:
         """Give the core the next saved clocks, until they amount to ``bytes_max``.
 
-        One that a crash invalidated still shows which feeds a peer has.
+        A clock has a peer's latest sequence of each feed. After a crash of this peer, the saved
+        sequences are not trusted, but they still show which feeds the other peer has.
         """
         while self._clocks_left and bytes_max > 0:
             row = None
@@ -234,7 +240,8 @@ class Candidates:
         """Read the next ``pub`` messages; return whether there may be more."""
         store = self._context.store
         last_no = store.log.last_no
-        # A few new messages are read from the log: reading the index would cause a write to it.
+        # A few new messages are read from the log. The index puts off adding them until it is read,
+        # so reading it would cost a write to disk.
         if last_no - self._read_to_no <= READ_MESSAGES:
             self._pubs.add(list(store.log.between(self._read_to_no + 1, last_no, ["pub"])))
             self._read_to_no = last_no

@@ -44,7 +44,9 @@ class Beeps:
         self.stewards: Callable[[], Collection[FeedId]] = tuple
         """Returns the stewards whom the owner has asked for admission by open invitation.
 
-        They may recognise this computer too, so that a newcomer finds them at a new address.
+        A steward admits a circle's members, and an open invitation is their broadcast that lets the
+        computers on a Wi-Fi ask to join. These stewards may recognise this computer too, so that a
+        newcomer finds them at a new address.
         """
         self._fellows: set[FeedId] = set()
         """The last result of ``computers``."""

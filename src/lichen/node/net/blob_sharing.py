@@ -122,8 +122,8 @@ class BlobSharing:
     def _report_named(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
-        # A file counts as a draft's while its mark is ``UNSENT``, and a host takes over no such
-        # file from a member.
+        # A host keeps copies of its members' files, except of those marked ``UNSENT``, which belong
+        # to drafts. These blobs are in a published message, so that mark must go.
         if self._context.settings.hosted:
             for blob in (*named.public, *named.private):
                 if self._shell.blobs.mark(blob) == UNSENT:

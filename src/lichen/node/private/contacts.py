@@ -1,16 +1,17 @@
 """Private follows and blocks: contact messages encrypted to oneself, as in Manyverse.
 
 They count in this peer's follow graph like public ones; the latest message about a feed wins. Their
-content is held only in memory, so that no view (a table built from the log) or answer can show it.
-So they are decrypted again at each start, before the peer connects to anybody.
+content is held only in memory, so that no view (a table built from the log) and no result of an API
+call can show it. So they are decrypted again at each start, before the peer connects to anybody.
 
 Decrypting the whole own feed would be slow, so two things say where they are. private.db lists
 their ``received_no`` (positions in the log), as far as it has *folded* (indexed) the log. An
 encrypted *checkpoint* in local.db lists their sequences, for a start at which private.db is
 incomplete. Own messages that neither covers are all decrypted.
 
-``Service`` calls ``PrivateContacts.load`` at the start. Afterwards the shell searches each new part
-of the own feed with ``secret_contacts``, and reports it to ``PrivateContacts.note``.
+``Service`` calls ``PrivateContacts.load`` at the start. Afterwards the shell, which does the peer's
+I/O, searches each new part of the own feed with ``secret_contacts``, and reports it to
+``PrivateContacts.note``.
 """
 
 from collections.abc import Iterable, Iterator
@@ -98,8 +99,8 @@ class PrivateContacts:
         first, last = self._searched[0]
         is_searched_from_start = first <= 1 and self._cuts == self._log.cuts
         if is_searched_from_start and last >= self._saved_to + CHECKPOINT_EVERY:
-            # A failure only slows the next start. The write is tracked separately, so that no call
-            # in progress reports that failure as its own.
+            # A failure only slows the next start. Without a ``track_writes`` of its own, an API
+            # call or form that led here would wait for this write, and fail with it.
             with suppress(StoreError), track_writes():
                 self._save_checkpoint(last)
 
@@ -167,6 +168,7 @@ def _candidates_from(own: FeedId, store: Store, first_no: int) -> set[int]:
         unfolded.update(_own_numbers_in(own, store.log, gap))
         start = gap[1] + 1
     try:
+        # The table has a number for each feed, its mark, in place of the id.
         rows = views.read(
             "SELECT received_no FROM private_contacts WHERE feed = ?", (feed_mark(own),)
         )

@@ -16,6 +16,7 @@ the computers of its members' circles, if it has agreed to serve these circles.
     group         the shared key and chat of a private circle; a public circle has none
     computer      a member's own peer, or that of the host who runs their peer
     site          a host's web address, which members' computers dial
+    street        the computers and sites of a circle that has a host, typically one of neighbours
     poster        a reusable link for asking to join a circle
     continuation  a new circle that carries on an old one, usually founded by its deputy
     to fold       to index stored messages in a view, from which circles are read
@@ -52,7 +53,10 @@ from lichen.store.errors import StoreError
 from lichen.words import N_
 
 FEEDS_MAX = 1_000
-"""Feeds fetched for one circle: a steward can replace all members before each close."""
+"""The most feeds that are fetched for one circle.
+
+Former members count too, and a steward can replace all members each time they close a question.
+"""
 CHECK_S = 0.05
 """The shortest pause between two checks while messages arrive or are folded."""
 REST_FACTOR = 10
@@ -242,8 +246,8 @@ class CircleFeeds:
         store = self._context.store
         groups = self._private.views.changes("groups") if store.extra_views else 0
         graph = self._context.shell.core.graph
-        # The owner's block holds back the key of somebody who came by a poster. So an unblock has
-        # to wake the work that waits for ``next_change``.
+        # Somebody admitted by poster is not sent the group's key while the owner blocks them. So an
+        # unblock has to wake the work that waits for ``next_change``.
         relations = dict(graph.edges(self._context.keyring.id)) if self.needs.has_posters else {}
         return self._circles.version(), groups, store.log.cuts, relations
 
@@ -341,7 +345,8 @@ class CircleFeeds:
             is_inside = own in circle.members or circle.has_joined(own) or self._in_chat(circle)
             if own in circle.removals.excluded or not is_inside:
                 continue
-            # A deputy withdraws the old offer, maybe before the owner has followed them.
+            # A deputy who continues the circle withdraws their offer to host the old one, maybe
+            # before the owner has joined the continuation. So its sites are dialled too.
             continuation = self._circles.continuation(circle)
             sites = dialled_sites(circle) | (dialled_sites(continuation) if continuation else {})
             for feed, origin in sites.items():
@@ -389,8 +394,10 @@ class CircleFeeds:
     def _sites_changed(self, needs: Needs) -> SitesChanged:
         """Return the event with sites, hosts and computers.
 
-        An offline peer gets no site to dial. The hosts and computers are for the publishing guard:
-        after a restore, peers that were found through a circle count only once all have answered.
+        An offline peer gets no site to dial. The hosts and computers are for the guard, which
+        blocks publishing after a restore until peers confirm that the own feed is complete. A
+        circle's computers confirm that only once all have answered, since the last own message may
+        have reached just one.
         """
         hosts = {host for street in needs.streets for host in street.hosts}
         if last_host := needs.named_hosts.get(self._context.keyring.id):

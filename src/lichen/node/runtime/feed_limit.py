@@ -117,6 +117,7 @@ class FeedLimit:
 
     def feeds(self) -> list[FeedId]:
         """Return the feeds that the limit stops."""
+        # ``_stopped`` is as of the last check. The owner may have followed or blocked a feed since.
         return [feed for feed in self._stopped if self._is_limited(feed)]
 
     async def change(self, bytes_max: object) -> None:

@@ -160,7 +160,10 @@ def _encode_feed(visit: Visit, subject: _Subject, replicated_authors: set[FeedId
         "<generator>Lichen</generator>",
         *(
             _encode_entry(
-                entry, names[entry.author], _ReaderLinks(visit, entry.feed in replicated_authors)
+                # ``entry.author`` is another name for ``entry.feed``.
+                entry,
+                names[entry.author],
+                _ReaderLinks(visit, entry.feed in replicated_authors),
             )
             for entry in entries
         ),

@@ -4,9 +4,9 @@ A *notice* is something that the owner should attend to. ``web/frame.py`` calls 
 frame around a page, and ``rules.py`` decides which notice is the *banner*, and which share the
 *line* that leads to the checklist. The checklist (``pages.py``) lists the notices of Home.
 
-*Home* is the first page. While the setting "Public network" is off, a circle's main page counts as
-Home too. *Features* are parts of the peer itself, and are asked for every page; apps are asked only
-for Home.
+*Home* is the first page. While the setting "Public network" is off, the main page of a circle
+(people who decide together) counts as Home too. *Features* are parts of the peer itself, and are
+asked for every page; apps are asked only for Home.
 """
 
 from contextlib import suppress
@@ -23,7 +23,8 @@ from lichen.web.notices.peer import home_notices, urgent_notices
 async def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
     """Return the notices of the page at a path, which has no query. They are not yet sorted."""
     is_on_home = is_home(visit, path)
-    # Among equally urgent notices, the peer's own come first: the others often wait for them.
+    # Among equally urgent notices, the peer's own come first: their cause, such as a pause in
+    # publishing, often has to be dealt with before the others can be.
     notices = [*urgent_notices(visit)]
     if is_on_home:
         notices += await home_notices(visit)
@@ -35,7 +36,8 @@ async def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
         if feature.notices is not None:
             notices += feature.notices(visit, path)
     if is_on_home:
-        with suppress(StoreError):  # the page says that the views are being rebuilt
+        # An index that cannot be read costs only the apps' notices. A damaged one is then rebuilt.
+        with suppress(StoreError):
             for app_notices in await collect(visit, lambda app: app.notices):
                 notices += app_notices
     return notices
@@ -54,7 +56,8 @@ async def arrange(visit: OwnVisit, path: str) -> rules.Arrangement:
         return rules.arrange_page(notices, path)
     local = visit.service.store.local
     # The owner's paired device gets only some of the notices, so one that it lacks may not have
-    # ended. A hosted member (``peer.host``) has only devices, so theirs do count.
+    # ended. A hosted member (``peer.host``) uses nothing but devices, so for them a notice that a
+    # device lacks counts as ended.
     is_paired_device = visit.device and not visit.peer.host
     if not is_paired_device:
         put_off.forget_ended(local, set(map(rules.key_of, notices)), visit.now)

@@ -247,8 +247,9 @@ async def _show_composer(
     if composer.answered is not None:
         feeds.add(composer.answered.author)
     feeds |= {feed for name in composer.said.named for fit in name.fits for feed in fit.feeds}
-    # A public post is previewed with public names. But the question about a name from a private
-    # circle shows its bearers as the circle knows them.
+    # A public post is previewed with public names. But if it mentions a name that only a private
+    # circle knows, the writer is asked about that. The people who have the name, its bearers, are
+    # then shown as the circle knows them.
     faces = await visit.peer.faces(feeds, is_private=False)
     if bearers := bearers_of(composer.revealed):
         private = await visit.peer.faces(bearers, is_private=True)
@@ -320,7 +321,8 @@ async def _publish(visit: Visit, composer: Composer, resolved: Resolved) -> str:
     """Publish a post, or hold it with ``?hold``; return the path to go to. Raises ApiError.
 
     A post that is to be held goes through a dry run, so that it is refused at once and not after
-    the wait. Nothing is held while the peer is *guarded*, which means that publishing is blocked.
+    the wait. Nothing is held while the peer is *guarded*: it does not sign while own messages may
+    be missing, as after a restore. The post is then refused at once.
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.status().is_guarded

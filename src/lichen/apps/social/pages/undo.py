@@ -2,8 +2,8 @@
 
 A signed post cannot be taken back, so the composer calls ``hold_post``, and the peer signs only
 after the owner's time to undo. The timer is a ``Hold`` (``holds.py``), which exists only in memory.
-The text is meanwhile a draft with the mark ``drafts.HELD``. One token, ``word`` in fields and
-paths, names both. So the state of a post follows from the two:
+The text is meanwhile a draft with the mark ``drafts.HELD``. Both have the same token, a digest of
+the form, which fields and paths call ``word``. So the state of a post follows from the two:
 
     waiting     the hold is pending
     published   the hold has signed it, or the marked draft's text is in the owner's feed
@@ -58,7 +58,8 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
     fingerprint = drafts.fingerprint_of(visit.form, root)
     if token := drafts.find_held(visit, root):
         return token
-    # If the owner has to be asked before a form publishes, that must be now and not after the wait.
+    # With the setting "Public network" off, the owner is asked whether to publish in public. That
+    # must be now and not after the wait.
     peer.public_network.require_consent()
     holds.reserve_hold(peer)
     # Not random: the same form, resubmitted after a restart, takes over the draft that it left.
@@ -155,6 +156,7 @@ async def settle_held(visit: Visit) -> Answer:
 async def show_wait(visit: Visit) -> Answer:
     """Show how long posts are held."""
     wait_s = holds.wait_of(visit.peer)
+    # The API can set any number of seconds up to the maximum, and the page must show that one too.
     offered = sorted({*WAITS_OFFERED_S, wait_s})
     data = {"wait_s": wait_s, "offered": offered, "is_saved": "saved" in visit.query}
     return Shown("social/composing/wait.html", data)

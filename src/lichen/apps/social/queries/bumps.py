@@ -14,6 +14,8 @@ Bumps come from three tables, whose rows are merged:
     social_starts     messages of other types that may start a thread, such as gatherings
     social_channels   the posts in each channel
 
+A *side thread* is a thread whose first post is a reply in another one, its *outer thread*.
+
 The indexes ``social_threads_by_feed`` and ``social_threads_newest`` are partial. SQLite can use
 them only if a query repeats their condition ``is_post = 1 AND role < 2``, even where another term
 implies it. A ``+`` before a column keeps SQLite from using an index for that term.

@@ -198,9 +198,10 @@ def _description_by_others(store: Records, network: SocialNetwork, feed: FeedId)
         (feed, PROFILE_CLAIMS_MAX),
     )
     claims = [claim_of(author, value, is_line=False) for author, value in rows]
-    if feed in network.mine:
+    if feed in network.mine:  # the viewer, or somebody whom they follow
         claims = [claim for claim in claims if claim.author in network.follows]
-    # The caller has already tried the viewer's description, so the feed is passed in both roles.
+    # ``choose_value`` prefers the viewer's text, then the described feed's. The caller has already
+    # tried the viewer's, so the feed is passed for both.
     return choose_value(claims, feed, feed)
 
 

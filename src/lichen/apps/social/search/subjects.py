@@ -23,7 +23,7 @@ class Subject(msgspec.Struct, frozen=True):
 
     entry: Entry
     excerpt: Excerpt
-    """From the description, which a card lacks. The page shows it if it has a marked word."""
+    """From the description, which a card lacks. The page shows it if it has a search term."""
     is_repeated: bool
     """A match that arrived later has the same subject, so the page leaves this one out."""
 
@@ -60,6 +60,7 @@ def _subject_entry(peer: Peer, match: Entry) -> Entry | None:
     # place.
     opened = peer.private.get(match.key) if match.is_private and "card" in match.content else None
     post = PrivatePost.read(peer, opened) if opened else None
+    # None is for the circle. Without one, only a card that the post's author wrote is accepted.
     return card_of(peer, post, opened.group, None) if opened and post else None
 
 
@@ -83,5 +84,6 @@ def _changed_gathering(peer: Peer, change: Entry, key: MsgId) -> Entry | None:
         change_readers = opened_change.group or {*opened_change.recps}
         if gathering_readers != change_readers:
             return None
+        # Read without its decrypted content, as above, a private message has no type.
         entry = read_entry(stored, opened_gathering.content)
     return entry if entry.type == "gathering" else None

@@ -323,7 +323,7 @@ async def create_command(
     out.info(message.format(time=WORDS.moment(created.expires_s)))
     if short:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
-    # Say so if the link works only through Tor or a common friend.
+    # Say so if the link works only through Tor, or through a tunnel on a common friend's computer.
     elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
         out.info(WORDS.translate(needs))
 

@@ -206,6 +206,7 @@ class Applications(Part):
             try:
                 return await self._begin(new, self.get(circle_id))
             finally:
+                # After a failure the earlier application is back, and needs its tasks again.
                 self._resume(circle_id)
 
     async def _begin(self, new: Application, old: Application | None) -> Application:
@@ -219,7 +220,7 @@ class Applications(Part):
             # The room may have been entered only for the earlier request.
             new = replace(new, had_room=old.had_room)
         if old is not None and old.request == new.request and old.circle.refusal == "declined":
-            # Only the steward knows of a decline, so a helper would say that it waits.
+            # A helper who has not learned of the steward's decline would still reply "waiting".
             new = replace(new, circle=replace(new.circle, refusal="declined"))
         # After a restore, background work signs nothing. But the owner has asked to join.
         self._context.shell.automatic.allow_link(circle_id)
@@ -239,7 +240,9 @@ class Applications(Part):
             await self._leave_room(new)
             raise
         await self._save(circle_id, new)
-        if new.has_joined:  # a member who offers to be a helper is told next whether that works
+        # A member who offers to be a helper uses the poster to get into its room. The result of
+        # ``offer_help`` says whether that has worked, so this is not left to the background.
+        if new.has_joined:
             with self._attempt(circle_id):
                 await self._meet_helpers(new, replies)
         return new

@@ -11,10 +11,11 @@ functions in this order:
 
 ``report_deleted`` keeps the steward from admitting a key that the host has deleted meanwhile.
 
-A variable named ``minutes`` holds a ``Circle``, which is read from the steward's record of that
-name. Its ``remaining()`` members have neither left nor been removed for good. A private circle has
-a ``group``, whose key decrypts its messages. Work within ``automatic`` was not asked for by the
-owner, so after a restore it raises ApiError instead of publishing, until they have acted.
+The *minutes* are the steward's record of members and decisions, and a variable named ``minutes``
+holds the ``Circle`` that is read from them. Its ``remaining()`` members have neither left nor been
+removed for good, which unlike a plain removal cannot be undone. A private circle has a ``group``,
+whose key decrypts its messages. Work within ``automatic`` was not asked for by the owner, so after
+a restore it raises ApiError instead of publishing, until they have acted.
 """
 
 import asyncio

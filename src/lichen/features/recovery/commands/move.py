@@ -6,8 +6,9 @@ identity's profile, follows and other decisions again. Each of those is an *entr
 that names the old identity, and that friends need to accept the move.
 
 Usually the peer makes a new key and restarts with it. Before that, the old key can hand each circle
-of which it is the steward to an *heir*, and its repositories to the new key. With ``--from``, the
-old key is *lost*, and the present identity is the new one.
+of which it is the steward to an *heir*, and its repositories to the new key. (A *circle* is people
+who decide together, and its *steward* admits the members.) With ``--from``, the old key is *lost*,
+and the present identity is the new one.
 
 A move cannot be undone, so it publishes only what was shown: the request repeats the preview's
 ``sequence`` and ``digest``, and the peer (``recovery/move.py``) refuses it if the entries have
@@ -193,6 +194,8 @@ async def _format_preview(
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
         if not is_private or any(entry.is_private for entry in entries):
             lines.append(WORDS.translate(heading))
+        # A move with ``--from`` is repeated when more old messages have arrived, and an earlier run
+        # may have published the claim.
         if has_claim and not is_private and not preview.is_claimed:
             lines.append(f"  {WORDS.translate(texts.CLAIM)}: {preview.old}")
         for kind, title in texts.SECTIONS.items():
@@ -205,7 +208,7 @@ async def _format_preview(
     await names.learn(feed for task in preview.tasks for feed in task.people)
     # ``other_tasks`` leaves out the repositories, which get their own lines below.
     lines += _format_tasks(api.other_tasks(preview), preview.old, names)
-    # Debts and other open entries, which stay with the old identity.
+    # What the owner has open in private groups, such as a debt. It stays with the old identity.
     if unsettled := api.unsettled_in(preview):
         lines.append(WORDS.translate(texts.UNSETTLED))
         lines += [f"  {safe_line(WORDS.translate(sentence))}" for sentence in unsettled]

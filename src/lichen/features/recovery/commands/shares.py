@@ -270,7 +270,8 @@ async def collect_command(
         out.value({"collected": progress_rows}, _("For each answer, run: lichen shares collect"))
         return Exit.PARTLY_DONE
     await confirm_identity(session, identity.id, is_confirmed=is_confirmed)
-    # The owner has just confirmed, so even an identity that waits for its messages is replaced.
+    # The folder's identity may be *guarded*: restored, with messages that have yet to come back, so
+    # that it only looks unused. The owner has just confirmed, so it is replaced all the same.
     await take_identity(session, comeback.Arrival(identity), replaces_guarded=True)
     # The answers give the key, so they must not stay. If the import was refused above, they do, and
     # the command can be repeated.
@@ -282,6 +283,7 @@ async def collect_command(
 def _require_agreement(session: Session, question: str, refusal: str, *, is_agreed: bool) -> None:
     """Raise ApiError with ``refusal`` unless the user says yes, or did with ``--yes``."""
     if not (is_agreed or session.out.confirm(question)):
+        # The hint is for a run in which nobody could be asked. Otherwise the user has said no.
         hint = _("To confirm without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, refusal, "" if session.out.can_ask() else hint)
 
