@@ -12,9 +12,12 @@ import json
 import sys
 from collections.abc import Callable
 from functools import cache, partial
-from typing import TextIO
+from typing import TYPE_CHECKING, TextIO
 
 from lichen.feed.boxes.hidden import traceback_of
+
+if TYPE_CHECKING:
+    from logging import LogRecord
 
 
 class _Log:
@@ -25,6 +28,7 @@ class _Log:
         """Pass every entry to structlog as it is configured. This is the initial state."""
         self._is_verbose = True
         self._is_embedded = False
+        self._takes_asyncio_errors = False
         self._prepare: Callable[[], None] = lambda: None
         """Configures structlog before an entry is written. It does so only once."""
 
@@ -34,10 +38,26 @@ class _Log:
 
     def to_stderr(self, level: str, *, is_json: bool = False) -> None:
         """Write entries from a ``level`` up to standard error; standard output is for data."""
+        import logging  # noqa: PLC0415 (not for --help)
+
+        self._takes_asyncio_errors = True
+        logging.getLogger("asyncio").addFilter(self._take_asyncio_error)
         self._is_verbose = level != "warning"
         self._prepare = cache(partial(_configure, level, sys.stderr, is_json=is_json))
         if "structlog" in sys.modules:  # an installed app may use it directly
             self._prepare()
+
+    def _take_asyncio_error(self, report: "LogRecord") -> bool:
+        """Write asyncio's report of an exception as an entry. Returns False if that was done.
+
+        asyncio reports the errors that nobody awaits: those of callbacks, of forgotten tasks, and
+        of shielded work whose caller was cancelled. Its text quotes messages and arguments.
+        """
+        error = report.exc_info[1] if report.exc_info else None
+        if error is None or not self._takes_asyncio_errors:
+            return True
+        self._write("error", "unhandled", exc_info=error)
+        return False
 
     def record(self, event: str, /, **values: object) -> None:
         """Write an entry of the level ``info`` that an operator gets without ``--verbose``."""
