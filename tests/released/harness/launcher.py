@@ -96,7 +96,9 @@ def withhold_additions() -> None:
         return items_by_app
 
     updates._ask_apps = released_items
-    news._concerns_owner = lambda peer, entry: entry.poll and concerns_owner(peer, entry)
+    news._concerns_owner = lambda peer, gathering, *more: (
+        gathering.poll and concerns_owner(peer, gathering, *more)
+    )
     patch("lichen.apps.circles.membership.actions._say_what_founder_reads", AsyncMock()).start()
 
 
