@@ -3,8 +3,7 @@
     python tests/frontend/check.py [--format]
 
 Every script must parse in the way that the browser loads it, and its imports must exist. Scripts
-and styles must satisfy ESLint and Prettier, and the lines of templates must be short, except in
-the files listed in ``exceptions``. An exception that is no longer needed is an error too.
+and styles must satisfy ESLint and Prettier, and the lines of templates must be short.
 No file may need more than the oldest supported browsers have, which ``floor.js`` names.
 """
 
@@ -26,10 +25,7 @@ import needs  # noqa: E402 (found by the line above)
 
 PROJECT = HERE.parents[1]
 FOLDERS = ("src", "examples")
-EXCEPTIONS = "tests/frontend/exceptions"
 LINE_CHARACTERS_MAX = 120
-LISTED_LINE_CHARACTERS_MAX = 400
-"""The limit in templates that are listed as exceptions."""
 NODE_FLAGS = ("--experimental-vm-modules", "--no-warnings", "--no-opt", "--min-semi-space-size=32")
 """The programs end too soon to gain from optimised code."""
 
@@ -118,68 +114,27 @@ def run_node(program: str, sources: Sequence[Source]) -> list[dict[str, Any]]:
     return json.loads(answer)
 
 
-def read_exceptions(root: Path, file: str) -> list[list[str]]:
-    """Return the words in each line of a list, without comments."""
-    lines = (root / EXCEPTIONS / file).read_text("utf-8").splitlines()
-    return [line.split() for line in lines if line.strip() and not line.startswith("#")]
-
-
-def apply_exceptions(root: Path, file: str, problems: Mapping[str, list[str]]) -> Iterator[str]:
-    """Yield the problems of files that a list does not name, and its entries that are obsolete."""
-    listed = [name for (name,) in read_exceptions(root, file)]
-    for name, file_problems in problems.items():
-        if name not in listed:
-            yield from file_problems
-    for name in listed:
-        if not problems.get(name):
-            reason = "passes" if name in problems else "does not exist"
-            yield f"{name}: {reason}; remove it from {EXCEPTIONS}/{file}"
-
-
 def syntax_problems(sources: Sequence[Source]) -> Iterator[str]:
-    """Yield the errors with which a browser would refuse a script. There are no exceptions."""
+    """Yield the errors with which a browser would refuse a script."""
     for error in run_node("parser.js", [source for source in sources if source.kind != "style"]):
         yield f"{error['name']}: does not load: {error['text']}"
 
 
-def lint_problems(root: Path, sources: Sequence[Source]) -> Iterator[str]:
+def lint_problems(sources: Sequence[Source]) -> Iterator[str]:
     """Yield what ESLint and Prettier find, and what the oldest supported browsers lack."""
-    of_eslint = {}
-    of_prettier = {}
     for source, result in zip(sources, run_node("linter.js", sources), strict=True):
-        name = source.name
-        yield from (f"{name}:{problem['line']}: {problem['text']}" for problem in result["tooNew"])
-        of_eslint[name] = [
-            f"{name}:{problem['line']}: {problem['text']}" for problem in result["messages"]
-        ]
-        is_formatted = result["formatted"] == source.text
-        of_prettier[name] = [] if is_formatted else [f"{name}: not formatted; run make format"]
-    yield from apply_exceptions(root, "eslint.txt", of_eslint)
-    yield from apply_exceptions(root, "prettier.txt", of_prettier)
+        for problem in (*result["tooNew"], *result["messages"]):
+            yield f"{source.name}:{problem['line']}: {problem['text']}"
+        if result["formatted"] != source.text:
+            yield f"{source.name}: not formatted; run make format"
 
 
-def long_lines(text: str, limit: int = LINE_CHARACTERS_MAX) -> list[int]:
-    """Return the numbers of the lines that exceed a limit."""
-    return [number for number, line in enumerate(text.split("\n"), 1) if len(line) > limit]
-
-
-def template_problems(root: Path, templates: Mapping[str, str]) -> Iterator[str]:
-    """Yield lines that are too long, and entries of the list that differ from their template."""
-    file = f"{EXCEPTIONS}/long_lines.txt"
-    listed = {name: int(count) for name, count in read_exceptions(root, "long_lines.txt")}
+def template_problems(templates: Mapping[str, str]) -> Iterator[str]:
+    """Yield the lines that are too long."""
     for name, text in templates.items():
-        limit = LISTED_LINE_CHARACTERS_MAX if name in listed else LINE_CHARACTERS_MAX
-        for number in long_lines(text, limit):
-            yield f"{name}:{number}: longer than {limit} characters"
-    for name, allowed in listed.items():
-        if name not in templates:
-            yield f"{name}: does not exist; remove it from {file}"
-        elif not (count := len(long_lines(templates[name]))):
-            yield f"{name}: passes; remove it from {file}"
-        elif count < allowed:
-            yield f"{name}: has fewer long lines; lower its number to {count} in {file}"
-        elif count > allowed:
-            yield f"{name}: {count} lines exceed {LINE_CHARACTERS_MAX} characters, {allowed} may"
+        for number, line in enumerate(text.split("\n"), 1):
+            if len(line) > LINE_CHARACTERS_MAX:
+                yield f"{name}:{number}: longer than {LINE_CHARACTERS_MAX} characters"
 
 
 def check(root: Path) -> Iterator[str]:
@@ -188,10 +143,10 @@ def check(root: Path) -> Iterator[str]:
     sources = find_sources(read_files(root, ".js", ".mjs", ".css"), templates)
     scripts = [*sources, *find_inline_scripts(templates)]
     pages = [Source(name, url_of(name), "template", text) for name, text in templates.items()]
-    yield from template_problems(root, templates)
+    yield from template_problems(templates)
     for name, problems in (
         ("node", syntax_problems(scripts)),
-        ("js-lint", lint_problems(root, [*sources, *pages])),
+        ("js-lint", lint_problems([*sources, *pages])),
     ):
         need = needs.NEEDS[name]
         if needs.provide(need):
@@ -203,11 +158,9 @@ def check(root: Path) -> Iterator[str]:
 
 
 def format_files(root: Path) -> None:
-    """Format the scripts and styles that are not listed as exceptions."""
-    listed = {name for (name,) in read_exceptions(root, "prettier.txt")}
+    """Format the scripts and styles."""
     files = read_files(root, ".js", ".mjs", ".css")
-    sources = [source for source in find_sources(files, {}) if source.name not in listed]
-    for result in run_node("linter.js", sources):
+    for result in run_node("linter.js", find_sources(files, {})):
         if result["formatted"] not in {None, files[result["name"]]}:
             (root / result["name"]).write_text(result["formatted"], "utf-8")
             print(f"formatted {result['name']}")

@@ -10,7 +10,6 @@ import pytest
 
 CHECK = runpy.run_path(str(Path(__file__).with_name("check.py")))
 WEB = "src/lichen/web"
-LISTS = CHECK["EXCEPTIONS"]
 LONG_LINE = "x" * 121 + "\n"
 TOO_NEW = {
     "module": (
@@ -77,10 +76,7 @@ WITH_FALLBACK = {
 
 
 def write_project(root: Path, files: dict[str, str]) -> None:
-    lists = {
-        f"{LISTS}/{name}.txt": "# A comment\n" for name in ("eslint", "prettier", "long_lines")
-    }
-    for name, text in (lists | files).items():
+    for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
 
@@ -97,47 +93,42 @@ def without_linter(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.needs("js-lint")
-def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None:
+def test_scripts_styles_and_templates_are_checked(tmp_path: Path) -> None:
     files = {
         f"{WEB}/static/good.js": 'navigator.serviceWorker.register("worker.js");\n',
         f"{WEB}/static/worker.js": "skipWaiting();\ndocument.close();\n",
         f"{WEB}/static/broken.js": "const = 1;\n",
-        f"{WEB}/static/old.js": "absent.requestSubmit( )\n",
+        f"{WEB}/static/new.js": "document.body.requestSubmit();\n",
         f"{WEB}/static/dense.css": "a{color:red}\n",
         f"{WEB}/static/typo.css": "a {\n  colour: red;\n}\n",
         f"{WEB}/templates/long.html": f"<search>{'é' * 112}\n{LONG_LINE}",
         "examples/undefined.js": "absent();\n",
-        f"{LISTS}/eslint.txt": f"{WEB}/static/old.js\n{WEB}/static/broken.js\ngone.js\n",
-        f"{LISTS}/prettier.txt": "".join(
-            f"{WEB}/static/{name}.js\n" for name in ("old", "broken", "good")
-        ),
     }
     assert problems_of(tmp_path, files).replace(f"{WEB}/", "").splitlines() == [
         "templates/long.html:2: longer than 120 characters",
         "static/broken.js: does not load: Unexpected token '='",
-        "static/old.js:1: requestSubmit is missing in Safari on iOS 15.4 (floor/scripts)",
+        "examples/undefined.js:1: 'absent' is not defined. (no-undef)",
+        "static/broken.js:1: Parsing error: Unexpected token = (ESLint)",
+        "static/broken.js: not formatted; run make format",
+        "static/dense.css: not formatted; run make format",
+        "static/new.js:1: requestSubmit is missing in Safari on iOS 15.4 (floor/scripts)",
+        "static/typo.css:2: Unknown property 'colour' found. (css/no-invalid-properties)",
+        "static/worker.js:2: 'document' is not defined. (no-undef)",
         (
             "templates/long.html:1: <search> is missing in Safari on iOS 15.4, Chrome Android 100,"
             " Firefox 100"
         ),
-        "examples/undefined.js:1: 'absent' is not defined. (no-undef)",
-        "static/typo.css:2: Unknown property 'colour' found. (css/no-invalid-properties)",
-        "static/worker.js:2: 'document' is not defined. (no-undef)",
-        f"gone.js: does not exist; remove it from {LISTS}/eslint.txt",
-        "static/dense.css: not formatted; run make format",
-        f"static/good.js: passes; remove it from {LISTS}/prettier.txt",
     ]
 
 
 @pytest.mark.needs("js-lint")
-def test_what_the_oldest_browsers_lack_needs_a_fallback(tmp_path: Path) -> None:
-    write_project(tmp_path, {})
+def test_what_the_oldest_browsers_lack_needs_a_fallback() -> None:
     sources = [
         CHECK["Source"](text, "", kind, text)
         for kind in TOO_NEW
         for text in (*TOO_NEW[kind], *WITH_FALLBACK[kind])
     ]
-    problems = CHECK["lint_problems"](tmp_path, sources)
+    problems = CHECK["lint_problems"](sources)
     refused = {
         problem.split(":1: ")[0] for problem in problems if re.search("missing in|Parsing", problem)
     }
@@ -145,13 +136,10 @@ def test_what_the_oldest_browsers_lack_needs_a_fallback(tmp_path: Path) -> None:
 
 
 @pytest.mark.needs("js-lint")
-def test_only_files_that_are_not_listed_are_formatted(tmp_path: Path) -> None:
-    dense = "a{color:red}\n"
-    files = {"src/new.css": dense, "src/old.css": dense, f"{LISTS}/prettier.txt": "src/old.css\n"}
-    write_project(tmp_path, files)
+def test_files_are_formatted(tmp_path: Path) -> None:
+    write_project(tmp_path, {"src/dense.css": "a{color:red}\n"})
     assert CHECK["main"](["--format"], tmp_path) == 0
-    assert (tmp_path / "src/new.css").read_text() == "a {\n  color: red;\n}\n"
-    assert (tmp_path / "src/old.css").read_text() == dense
+    assert (tmp_path / "src/dense.css").read_text() == "a {\n  color: red;\n}\n"
 
 
 @pytest.mark.needs("js-lint")
@@ -196,24 +184,6 @@ def test_imports_are_resolved_where_the_files_are_served(tmp_path: Path) -> None
     assert 'path.js: does not load: cannot find "./reach.js"' in path
 
 
-@pytest.mark.parametrize(
-    ("text", "problem"),
-    [
-        (LONG_LINE * 2, ""),
-        (LONG_LINE * 3, "3 lines exceed 120 characters, 2 may"),
-        (LONG_LINE + "x" * 401, "longer than 400 characters"),
-        (LONG_LINE, "lower its number to 1"),
-        ("short", "passes; remove it"),
-        (None, "does not exist; remove it"),
-    ],
-    ids=["same", "more", "longer", "fewer", "none", "gone"],
-)
-def test_a_listed_template_only_gets_better(text: str | None, problem: str, tmp_path: Path) -> None:
-    write_project(tmp_path, {f"{LISTS}/long_lines.txt": "old.html 2\n"})
-    problems = [*CHECK["template_problems"](tmp_path, {"old.html": text} if text else {})]
-    assert [problem in line for line in problems] == ([True] if problem else [])
-
-
 @pytest.mark.needs("js-lint")
 @pytest.mark.usefixtures("without_linter")
 @pytest.mark.parametrize(("is_ci", "code", "said"), [(False, 0, "Left out"), (True, 1, "CI must")])
@@ -226,7 +196,6 @@ def test_missing_tools_are_named_and_fail_only_in_ci(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setattr(needs, "IS_CI", is_ci)
-    write_project(tmp_path, {})
     assert CHECK["main"]([], tmp_path) == code
     assert said in "".join(capsys.readouterr())
 
