@@ -13,19 +13,19 @@ from lichen.words import words
 EXAMPLE = Path(__file__).with_name("example")
 
 
-def install(source: Path, place: Path) -> None:
+def install(source: Path, folder: Path) -> None:
     """Build and install a package, without a network."""
     flags = ("--no-index", "--no-deps", "--no-build-isolation", "--no-compile", "--quiet")
-    command = [sys.executable, "-m", "pip", "install", *flags, "--target", str(place), str(source)]
+    command = [sys.executable, "-m", "pip", "install", *flags, "--target", str(folder), str(source)]
     subprocess.run([*command, "--disable-pip-version-check"], check=True, timeout=120)
 
 
 @pytest.fixture(scope="session")
 def example_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder in which the example is installed; other processes find it by PYTHONPATH."""
-    place = tmp_path_factory.mktemp("installed")
-    install(EXAMPLE, place)
-    return place
+    folder = tmp_path_factory.mktemp("installed")
+    install(EXAMPLE, folder)
+    return folder
 
 
 @pytest.fixture

@@ -75,8 +75,8 @@ def found(steward: RunningPeer, *members: RunningPeer, **fields: Any) -> str:
     """Found a circle whose members have asked and were admitted."""
     circle = steward.publish({"type": "circle", "name": "Mill Lane", **fields}).key
     about = {"circle": circle, "root": circle, **fields}
-    for each in members:
-        each.publish({"type": "circle-member", "joined": True, **about})
+    for member in members:
+        member.publish({"type": "circle-member", "joined": True, **about})
     steward.publish({"type": "circle", "after": circle, "add": [e.id for e in members], **about})
     return circle
 
@@ -95,7 +95,7 @@ def test_another_apps_message_starts_a_thread_in_a_group(pair: list[RunningPeer]
 
     (summary,) = bo.call(ListGroups())
     assert (summary.unread, summary.last and summary.last.key) == (1, key)
-    assert [(each.root, each.count) for each in bo.call(ListThreads(group.id))] == [(key, 1)]
+    assert [(thread.root, thread.count) for thread in bo.call(ListThreads(group.id))] == [(key, 1)]
     page = main_of(bo, path)
     assert "Riddle no. 7" in page
     assert f'href="{riddle_path(key)}"' in page
@@ -108,7 +108,7 @@ def test_another_apps_message_starts_a_thread_in_a_group(pair: list[RunningPeer]
     thread = bo.post(f"{path}/thread/{segment_of(key)}", {"text": "A heron", "act": "send"}).text
     assert thread.index("Riddle no. 7") < thread.index("A heron")
     assert bo.call(ListGroups())[0].unread == 0
-    assert [(each.root, each.count) for each in ana.call(ListThreads(group.id))] == [(key, 2)]
+    assert [(thread.root, thread.count) for thread in ana.call(ListThreads(group.id))] == [(key, 2)]
 
     ana.publish({"type": "riddle", "number": 8, **to})  # its title raises
     assert "Riddle no. 8" in main_of(bo, path)
@@ -136,7 +136,7 @@ def test_a_conversation_can_consist_of_another_apps_message(pair: list[RunningPe
 
     bo.call(WritePrivately([ana.id], text="Good morning"))
     bo.call(WritePrivately([ana.id], text="A heron", root=key))
-    assert [each.root for each in ana.call(ReadConversation([bo.id]))] == [None, None, key]
+    assert [message.root for message in ana.call(ReadConversation([bo.id]))] == [None, None, key]
     assert len(ana.call(ListConversations())) == 1
 
 

@@ -63,11 +63,11 @@ def path_with(folder: Path) -> str:
 @pytest.fixture
 def installed(example_folder: Path, tmp_path: Path) -> Path:
     """Return a folder with the example, to which its commands are added."""
-    place = tmp_path / "installed"
-    shutil.copytree(example_folder, place)
+    folder = tmp_path / "installed"
+    shutil.copytree(example_folder, folder)
     for name, text in FILES.items():
-        (place / "lichen_seeds" / name).write_text(text)
-    return place
+        (folder / "lichen_seeds" / name).write_text(text)
+    return folder
 
 
 @pytest.fixture
@@ -89,12 +89,12 @@ def lichen(installed: Path, tmp_path: Path) -> Lichen:
     return lichen
 
 
-def add_package(place: Path, package: str, commands: str) -> None:
+def add_package(folder: Path, package: str, commands: str) -> None:
     """Write a package with commands, as an installer leaves it behind."""
-    (place / package).mkdir()
-    (place / package / "__init__.py").touch()
-    (place / package / "commands.py").write_text(commands)
-    described = place / f"{package}-1.0.dist-info"
+    (folder / package).mkdir()
+    (folder / package / "__init__.py").touch()
+    (folder / package / "commands.py").write_text(commands)
+    described = folder / f"{package}-1.0.dist-info"
     described.mkdir()
     (described / "METADATA").write_text(f"Metadata-Version: 2.1\nName: {package}\nVersion: 1.0\n")
     (described / "entry_points.txt").write_text(f"[lichen.apps]\n{package} = {package}\n")
@@ -178,10 +178,10 @@ def test_an_app_with_wrong_commands_is_said_to_run(
 ) -> None:
     (installed / "lichen_seeds" / file).write_text(text)
     findings = map(json.loads, lichen("doctor", "--json").stdout.splitlines())
-    (finding,) = (each for each in findings if each["check"] == "apps")
-    for said in (finding["words"], lichen("seeds").stderr):
-        assert "The app lichen_seeds runs, but has commands that cannot be loaded" in said
-        assert reason in said
+    (finding,) = (entry for entry in findings if entry["check"] == "apps")
+    for report in (finding["words"], lichen("seeds").stderr):
+        assert "The app lichen_seeds runs, but has commands that cannot be loaded" in report
+        assert reason in report
 
 
 def test_it_keeps_a_name_that_a_later_lichen_uses(installed: Path, lichen: Lichen) -> None:
@@ -254,5 +254,5 @@ def test_an_app_may_show_books_its_own_way(lichen: Lichen, installed: Path) -> N
         text = file.read_text().replace("seeds-offer", "bookclub")
         file.write_text(text.replace("seeds_offer_line", "bookclub_line"))
     lichen("publish", stdin='{"type": "bookclub", "name": "Walden"}')
-    shown = lichen("log")
-    assert ("gives away: Walden" in shown.stdout, shown.stderr) == (True, "")
+    printed = lichen("log")
+    assert ("gives away: Walden" in printed.stdout, printed.stderr) == (True, "")

@@ -195,7 +195,10 @@ def lists_offer(street: Street) -> bool:
 
 
 def export_adds_up(street: Street) -> bool:
-    """It holds for both sides, and for a new key before and after it takes the debt over."""
+    """Return whether Ben's and Bea's exports add up to the balances that they see.
+
+    If Bea has a new key, this is checked before and after that key takes the debt over.
+    """
     readers = [street.ben, street.bea]
     if not all(exported_balance(reader) == shown_balance(reader) for reader in readers):
         return False

@@ -89,9 +89,9 @@ def test_its_messages_wherever_messages_are(
         )
         assert "kind-failed" in capsys.readouterr().out
 
-        found = (await site.get("/search?q=carrots")).text
-        assert "Seeds to give away" in found
-        assert own_page in found
+        search_page = (await site.get("/search?q=carrots")).text
+        assert "Seeds to give away" in search_page
+        assert own_page in search_page
         assert "<h1>Purple &lt;b&gt;carrots</h1>" in (await site.get(own_page)).text
         signed = (await site.get(f"/message/{segment_of(offer)}")).text
         assert f'href="{own_page}"' in signed

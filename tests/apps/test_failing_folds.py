@@ -24,7 +24,7 @@ def broken_fold(_view: object, _db: object, rows: Sequence[FoldRow]) -> None:
 
 async def findings(site: Any) -> list[Any]:
     await site.receive()  # waits for all views
-    return [each for each in await site.call("lichen.doctor") if each["check"] == "views"]
+    return [finding for finding in await site.call("lichen.doctor") if finding["check"] == "views"]
 
 
 @pytest.mark.parametrize("view", [SearchView, PrivateSearchView])
@@ -37,14 +37,14 @@ def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
         post = {"type": "post", "text": TEXT}
         if view is PrivateSearchView:
             post["recps"] = [peer.id]
-        with monkeypatch.context() as patch, capture_logs() as told:
+        with monkeypatch.context() as patch, capture_logs() as logs:
             patch.setattr(view, "fold", broken_fold)
             await peer.publish([post, post])
             await peer.folded(view.name)
-        (entry,) = (each["words"] for each in told if each["event"] == "store")
+        (entry,) = (event["words"] for event in logs if event["event"] == "store")
         assert entry.count("in broken_fold") == 2
         assert entry.index("\nValueError\n") < entry.index("\nKeyError")
-        assert "spare" not in str(told)
+        assert "spare" not in str(logs)
 
         (finding,) = await findings(site)
         assert finding["verdict"] == "warn"
@@ -53,6 +53,6 @@ def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
 
         await asyncio.wrap_future(store.rebuild([view.name]))
         await peer.folded(view.name)
-        assert [each["verdict"] for each in await findings(site)] == ["ok"]
+        assert [finding["verdict"] for finding in await findings(site)] == ["ok"]
 
     visit(scene)

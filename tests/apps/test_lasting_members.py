@@ -140,12 +140,12 @@ def test_her_things_after(street: Street, history: str) -> None:
     # What a member's continuation says about Bea does not hold for the things of the original.
     name = "Beatrice" if "replaced" in events and history != "split replaced" else "Bea"
     activity = ben.get("/activity")
-    found = ben.get("/search?q=Picnic")
+    search_page = ben.get("/search?q=Picnic")
     assert f"{name} announced a gathering" in text_of(activity)
-    assert re.search(f"{name}( their old identity)? ?Mill Lane", text_of(found))
+    assert re.search(f"{name}( their old identity)? ?Mill Lane", text_of(search_page))
     picnic_path = f"/gatherings/{segment_of(street.picnic)}"
     assert picnic_path in activity.text
-    assert picnic_path in found.text
+    assert picnic_path in search_page.text
     assert "Picnic" in text_of(ben.get(picnic_path))
 
 

@@ -45,8 +45,8 @@ async def _form(visit: Visit) -> Answer:
 def _app(name: str, package: str) -> App:
     """Return an app that knows nothing of moves."""
     methods = {"send": answer(_send), "stream": source(_stream), "duty": answer(_duty)}
-    named = {f"{name}.{each}": method for each, method in methods.items()}
-    return App(name, package, methods=named, pages=(Page(f"/{name}", _form, "POST"),))
+    by_full_name = {f"{name}.{suffix}": method for suffix, method in methods.items()}
+    return App(name, package, methods=by_full_name, pages=(Page(f"/{name}", _form, "POST"),))
 
 
 def circle_of(peer: Any, circle: str) -> Any:
@@ -124,14 +124,17 @@ class _Buttons(HTMLParser):
         self.feed(page.text)
 
     def handle_starttag(self, tag: str, attrs: Any) -> None:
-        given = dict(attrs)
+        attributes = dict(attrs)
         if tag == "form":
-            self._path = given.get("action", "")
+            self._path = attributes.get("action", "")
             self._fields: dict[str, str] = {}
-        elif given.get("type") == "hidden":
-            self._fields[given["name"]] = given.get("value", "")
-        elif given.get("name") == "old-key":
-            self.replies[given["value"]] = self._path, {**self._fields, "old-key": given["value"]}
+        elif attributes.get("type") == "hidden":
+            self._fields[attributes["name"]] = attributes.get("value", "")
+        elif attributes.get("name") == "old-key":
+            self.replies[attributes["value"]] = (
+                self._path,
+                {**self._fields, "old-key": attributes["value"]},
+            )
 
 
 def _beginnings(town: Town, text: str) -> list[tuple[str, dict[str, Any]]]:
@@ -166,7 +169,7 @@ def test_nothing_begins_with_the_old_key_unless_anyway(town: Town) -> None:
         with pytest.raises(ApiError, match="has moved") as raised:
             town.ana.call(method, members)
         assert raised.value.slug == "refused"
-        assert all(each in raised.value.hint for each in (town.new.id, "--anyway"))
+        assert all(text in raised.value.hint for text in (town.new.id, "--anyway"))
         assert town.length() == length, f"{method} stopped halfway"
     assert SECRET not in str(town.read_by(town.old))
     for method, members in _beginnings(town, "On purpose"):
@@ -264,7 +267,7 @@ def test_a_form_keeps_a_note_and_can_send_it_anyway(town: Town) -> None:
     replies = _Buttons(town.ana.post(path, {"act": "cancel", "text": "Sorry, no"})).replies
     assert replies.keys() == {"no", "yes"}
     page = town.ana.post(*replies["no"]).text
-    assert all(each in page for each in ("Sorry, no", "Leave out the note"))
+    assert all(text in page for text in ("Sorry, no", "Leave out the note"))
     assert "--anyway" not in page
     assert "Sorry, no" not in str(town.read_by(town.old))
     town.ana.post(*replies["yes"])
@@ -283,13 +286,13 @@ def test_a_form_keeps_a_note_and_can_send_it_anyway(town: Town) -> None:
 )
 def test_a_name_means_the_new_key_and_an_id_needs_anyway(town: Town, command: str) -> None:
     text = f"By {command.split(maxsplit=1)[0]}"
-    words = [text if each == "TEXT" else each for each in command.split()]
-    done = town.ana.run(*words, "Bea")
+    args = [text if arg == "TEXT" else arg for arg in command.split()]
+    done = town.ana.run(*args, "Bea")
     assert done.returncode == 0, done.stderr
     assert text in str(town.read_by(town.new))
-    assert town.ana.run(*words, town.old.id).returncode == 6
+    assert town.ana.run(*args, town.old.id).returncode == 6
     assert text not in str(town.read_by(town.old))
-    assert town.ana.run(*words, town.old.id, "--anyway").stderr.count(WARNING) == 1
+    assert town.ana.run(*args, town.old.id, "--anyway").stderr.count(WARNING) == 1
     assert text in str(town.read_by(town.old))
 
 
@@ -311,8 +314,8 @@ def test_a_quiet_push_warns(town: Town, tmp_path: Path) -> None:
         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
     }
 
-    def git(*words: str) -> str:
-        command = ["git", "-c", "user.name=Ana", "-c", "user.email=ana@example.org", *words]
+    def git(*args: str) -> str:
+        command = ["git", "-c", "user.name=Ana", "-c", "user.email=ana@example.org", *args]
         return subprocess.run(
             command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True
         ).stderr
@@ -393,8 +396,8 @@ def test_what_is_shared_with_an_old_key_warns_and_can_be_ended() -> None:
 
 
 def test_a_refused_command_is_not_offered_again(town: Town) -> None:
-    for words in (("post", "--to", town.old.id), ("reply", town.post)):
-        refused = town.ana.run(*words, SECRET).stderr
+    for args in (("post", "--to", town.old.id), ("reply", town.post)):
+        refused = town.ana.run(*args, SECRET).stderr
         assert town.new.id in refused
         assert SECRET not in refused
 
@@ -402,9 +405,9 @@ def test_a_refused_command_is_not_offered_again(town: Town) -> None:
 def test_an_answer_to_a_move_says_what_it_did() -> None:
     with peers(3) as (ana, old, new):
         new.publish(encode_move(old.id, new.id))
-        for word, said in (
+        for verb, expected in (
             ("dismiss", "You dismissed the claim"),
             ("undo", "You took back your answer"),
             ("accept", f"You now follow {new.id[:7]}"),
         ):
-            assert ana.run("moves", word, old.id, new.id).stdout.startswith(said)
+            assert ana.run("moves", verb, old.id, new.id).stdout.startswith(expected)

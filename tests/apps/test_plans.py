@@ -69,8 +69,8 @@ ONCE = "SELECT feed_no, feed, format, (SELECT max(sequence)"
 def queries(*paths: str) -> Iterator[tuple[str, str]]:
     """Yield the location and text of each query."""
     for path in paths:
-        place = SOURCE / path
-        for file in sorted(place.rglob("*.py")) if place.is_dir() else [place]:
+        target = SOURCE / path
+        for file in sorted(target.rglob("*.py")) if target.is_dir() else [target]:
             source = file.read_text()
             if "SELECT" not in source and "WITH" not in source:
                 continue

@@ -98,10 +98,10 @@ def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixtu
             await is_broken.wait()
             assert seen == ["begun"]
         assert seen == ["begun", "ended"]
-        said = capsys.readouterr().out
-        assert "task-failed" in said
-        assert "in fail" in said
-        assert "ValueError" in said
-        assert "out of paper" not in said, "the text of an exception may quote a private message"
+        output = capsys.readouterr().out
+        assert "task-failed" in output
+        assert "in fail" in output
+        assert "ValueError" in output
+        assert "out of paper" not in output, "the text of an exception may quote a private message"
 
     visit(scene)

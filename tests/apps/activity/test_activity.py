@@ -34,7 +34,7 @@ async def friend(site: Any, person: Any) -> Any:
 
 async def listed(site: Any, **options: Any) -> list[tuple[str, str]]:
     items = (await site.call("activity.list", options))["items"]
-    return [(each["kind"], each["detail"] or each["text"]) for each in reversed(items)]
+    return [(entry["kind"], entry["detail"] or entry["text"]) for entry in reversed(items)]
 
 
 @pytest.fixture(autouse=True)
@@ -44,8 +44,8 @@ def patient_pages(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def number(site: Any, path: str = "/activity/settings") -> str:
     """Open a page, and return the number in its navigation."""
-    (found,) = re.findall(r'watch="activity.unread"[^>]*>([^<]*)<', (await site.get(path)).text)
-    return str(found)
+    (count,) = re.findall(r'watch="activity.unread"[^>]*>([^<]*)<', (await site.get(path)).text)
+    return str(count)
 
 
 def mention(site: Any, author: Any, text: str = "Hello", **more: Any) -> Any:
@@ -88,32 +88,32 @@ def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any)
 def test_host_and_guests_are_notified_of_changes_to_a_gathering(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna, bert, start = writer(1), await friend(site, writer(2)), {"epoch": 4e12}
-        asked = {"title": "Mine", "start": "2131-05-17 18:30"}
-        mine = (await site.call("gatherings.create", asked))["id"]
+        request = {"title": "Mine", "start": "2131-05-17 18:30"}
+        own_gathering = (await site.call("gatherings.create", request))["id"]
         attended, declined, other = (anna.write(type="gathering") for _ in range(3))
         await site.receive(anna)
         late = anna.write(type="gathering")
         anna.write(type="about", about=late, title="Walk", startDateTime=start)
         for key in (attended, declined, late):
             await say(site, type="about", about=key, attendee={"link": site.own})
-        for key in (mine, declined):
+        for key in (own_gathering, declined):
             await site.call("gatherings.attend", {"id": key, "attending": False})
-        for key in (mine, declined, other, await say(site, text="No gathering")):
+        for key in (own_gathering, declined, other, await say(site, text="No gathering")):
             bert.write(type="about", about=key, startDateTime=start)
-        bert.write(type="about", about=mine, title="Cancelled")
+        bert.write(type="about", about=own_gathering, title="Cancelled")
         bert.write(type="about", about=attended, attendee={"link": bert.id})
         anna.write(type="about", about=late, location="Yard")
         await site.receive(bert)
         await site.receive(anna)
         items = (await site.call("activity.list", {"unread": True}))["items"]
-        assert [(each["text"], each["detail"]) for each in reversed(items)] == [
+        assert [(entry["text"], entry["detail"]) for entry in reversed(items)] == [
             ("Mine", "time"),
             ("Mine", "text"),
             ("Walk", "place"),
         ]
         page = (await site.get("/activity?kind=gathering")).text
         assert "changed the time of a gathering" in page
-        assert f'href="/gatherings/{segment_of(mine)}"' in page
+        assert f'href="/gatherings/{segment_of(own_gathering)}"' in page
 
     visit(scene)
 
@@ -261,7 +261,7 @@ def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) 
         anna.write(type="vote", vote={"link": secret, "value": 1})
         await site.receive(anna)
         assert await listed(site) == [("reaction", "")]
-        for method, options, words in (
+        for method, options, reason in (
             ("setThread", {"id": secret, "state": "muted"}, "is private"),
             ("setThread", {"id": secret, "state": "x"}, "followed, muted"),
             ("setThread", {"id": 7, "state": "muted"}, "not a message id"),
@@ -271,7 +271,7 @@ def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) 
             ("hook", {"command": "echo x"}, "`command`"),
             ("hook", {"command": ["a\0"]}, "list of texts"),
         ):
-            with pytest.raises(ApiError, match=words):
+            with pytest.raises(ApiError, match=reason):
                 await site.call(f"activity.{method}", options)
         assert (await site.get("/activity/thread/x")).status_code == 404
         await site.post("/activity/read", {"newest": "9" * 18})

@@ -19,8 +19,8 @@ REFUSED = [
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        for method, members, named in REFUSED:
-            with pytest.raises(ApiError, match=named):
+        for method, members, reason in REFUSED:
+            with pytest.raises(ApiError, match=reason):
                 await site.call(method, members)
         assert site.own_messages() == []
 

@@ -44,11 +44,13 @@ class Lane:
         if fresh is None:
             return ""
         phone = Subscription("", "", "en", wants_chat=False)
-        self.pushed = [each.title for each in await notifications_of(self._peer, phone, fresh)]
+        self.pushed = [
+            notification.title for notification in await notifications_of(self._peer, phone, fresh)
+        ]
         return (await news.news_of(self._peer, words_for("en"), fresh)).summary
 
     def unread(self) -> list[str]:
-        return [each.detail for each in self.ben.call(api.ListActivity(unread=True)).items]
+        return [entry.detail for entry in self.ben.call(api.ListActivity(unread=True)).items]
 
 
 @pytest.fixture(scope="module")
@@ -105,7 +107,7 @@ def test_mentions_and_replies_in_chats_have_their_tabs(lane: Lane) -> None:
     updates = text_of(lane.ben.get("/activity?kind=update"))
     assert "bicycle" not in updates
     assert "Ring the bell" not in updates
-    assert [each.kind for each in lane.ben.call(api.ListActivity(unread=True)).items] == [
+    assert [entry.kind for entry in lane.ben.call(api.ListActivity(unread=True)).items] == [
         "update"
     ] * 2
     mentions = text_of(lane.ben.get("/activity?kind=mention"))
@@ -154,11 +156,11 @@ def test_shifts_have_readable_dates_in_search_errors_and_activity(lane: Lane) ->
     key = ask(lane.ana, lane.circle, "sign-up", "2070-05-17 10:00-12:00", title="Gritting")
     answer(lane.ana, key, 0)
     path = f"/questions/{segment_of(key)}"
-    for each in (path, f"{path}/card"):
-        text = lane.ben.post(each, {"tap": "", "add": "0"}).text
+    for form_path in (path, f"{path}/card"):
+        text = lane.ben.post(form_path, {"tap": "", "add": "0"}).text
         assert ("is full" in text, "“2070-05" in text) == (True, False)
-    found = text_of(lane.ben.get("/search?q=gritting"))
-    assert ("May" in found, "2070-05" in found) == (True, False)
+    search_page = text_of(lane.ben.get("/search?q=gritting"))
+    assert ("May" in search_page, "2070-05" in search_page) == (True, False)
     lane.ana.post(path, {"tap": "", "drop": "0"})
     freed = text_of(lane.ben.get("/activity")).partition("A shift is free again")[2]
     assert ("May" in freed, "2070-05" in freed) == (True, False)
@@ -200,7 +202,7 @@ def test_a_gathering_is_announced_cancelled_and_restored(lane: Lane) -> None:
 
     assert ana.run("gathering", "cancel", key, "--undo").returncode == 0
     assert lane.heard() == "1 update"
-    assert [each.title for each in ben.call(gatherings.Reminders())] == ["Litter pick"]
+    assert [reminder.title for reminder in ben.call(gatherings.Reminders())] == ["Litter pick"]
     chat = text_of(ben.get(lane.chat))
     assert "Cancelled: Litter pick · Too <icy>" in chat
     assert "Takes place after all: Litter pick" in chat

@@ -35,11 +35,11 @@ def test_a_sync_gives_one_notification_without_old_messages(visit: Any, writer: 
             anna.write(type="post", text="Years ago", mentions=[site.own])
             mention_now(site, anna)
         await site.receive(anna)
-        told = (await site.get("/activity/news?after=0")).json()
-        assert (told["news"]["title"], len(told["news"]["items"])) == ("50 mentions", 20)
+        response = (await site.get("/activity/news?after=0")).json()
+        assert (response["news"]["title"], len(response["news"]["items"])) == ("50 mentions", 20)
         anna.write(type="post", text="For others")
         await site.receive(anna)
-        for after in (told["after"], "", 10**9):
+        for after in (response["after"], "", 10**9):
             again = (await site.get(f"/activity/news?after={after}")).json()
             assert (again["news"], again["after"]) == (None, 102)
 
@@ -54,8 +54,8 @@ def test_news_waits_for_signatures(visit: Any, writer: Any) -> None:
             mention_now(site, anna)
         await site.receive_unfolded(anna, verifies_all=False)
         await site.receive()
-        told = (await site.get("/activity/news?after=0")).json()
-        assert (told["news"], told["after"]) == (None, 0)
+        response = (await site.get("/activity/news?after=0")).json()
+        assert (response["news"], response["after"]) == (None, 0)
         assert "not checked yet" in (await site.get("/activity")).text
 
     visit(scene)
@@ -86,9 +86,9 @@ def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
         assert (await site.call("activity.hook"))["failure"]["code"] == 3
 
     visit(scene)
-    told = file.read_text().splitlines()
-    assert told[::2] == ["1 mention", "1 mention"]
-    news = json.loads(told[1])
+    lines = file.read_text().splitlines()
+    assert lines[::2] == ["1 mention", "1 mention"]
+    news = json.loads(lines[1])
     assert (news["title"], news["body"]) == (f"{ODD} mentioned you", ODD)
 
 
@@ -149,10 +149,10 @@ def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
         await site.receive(anna)
 
     visit(scene)
-    shown = lichen("activity", "--mark-read").stdout
-    assert "mentioned you" in shown
-    assert "request  new\n" in shown
-    assert "\x1b" not in shown
+    output = lichen("activity", "--mark-read").stdout
+    assert "mentioned you" in output
+    assert "request  new\n" in output
+    assert "\x1b" not in output
     item = json.loads(lichen("activity", "--json").stdout)
     assert not item["isUnread"]
     row = lichen("requests").stdout

@@ -57,8 +57,8 @@ class Phone:
         return self.wait(lambda: self.mock.received.get(timeout=60))[0]
 
     def read(self) -> tuple[str, str, str]:
-        told = self.wait(self.mock.read)
-        return told["title"], told["body"], told["path"]
+        payload = self.wait(self.mock.read)
+        return payload["title"], payload["body"], payload["path"]
 
 
 MakePhone = Callable[[RunningPeer], Phone]
@@ -150,9 +150,9 @@ def test_slow_failing_and_gone_services_affect_only_their_phone(make_phone: Make
         mention(ana, bo)
         good.receive()
         until(lambda: "could not be sent" not in failing.open().text)
-        assert all(each.mock.received.empty() for each in (slow, gone, left, off))
+        assert all(phone.mock.received.empty() for phone in (slow, gone, left, off))
         stored = {file.stem for file in bo._service.devices.folder.glob("*.push")}
-        assert stored == {each.device.id for each in (failing, gone, good)}
+        assert stored == {phone.device.id for phone in (failing, gone, good)}
 
 
 def announce(peer: RunningPeer, tag: str = "news") -> None:
@@ -170,18 +170,18 @@ def test_tokens_topics_and_requests_to_wait(make_phone: MakePhone) -> None:
         for tag in ("a", "a", "b"):
             announce(bo, tag)
             sent += [phone.receive(), other.receive()]
-        topics = [each["topic"] for each in sent]
+        topics = [headers["topic"] for headers in sent]
         assert topics[:2] == topics[2:4]
         assert len(set(topics)) == 4
-        assert all(re.fullmatch("[0-9a-f]{32}", each) for each in topics)
-        assert len({each["authorization"] for each in sent}) == 2
+        assert all(re.fullmatch("[0-9a-f]{32}", topic) for topic in topics)
+        assert len({headers["authorization"] for headers in sent}) == 2
 
         phone.mock.status = 406
         other.mock.status = 429
         other.mock.retry_after = formatdate(time.time() + 3600, usegmt=True)
         announce(bo)
-        for each in (phone, phone, other):
-            each.receive()
+        for recipient in (phone, phone, other):
+            recipient.receive()
         until(lambda: "could not be sent" in other.open().text)
         phone.mock.retry_after = "1"
         announce(bo, "later")
@@ -272,10 +272,10 @@ def test_an_address_that_does_not_work_is_not_saved(
         good = phone.mock.address
         for address in ("", "[]", good.replace('dh": "B', 'dh": "A'), good.replace("http", "ftp")):
             assert "does not work" in phone.open(act="on", address=address).text
-        for status, words in ((307, "does not work"), (404, "does not work"), (429, "be reached")):
+        for status, reason in ((307, "does not work"), (404, "does not work"), (429, "be reached")):
             phone.mock.status = status
             alert = phone.open(act="on", address=good).text.partition('role="alert"')[2]
-            assert words in alert.partition("</div>")[0]
+            assert reason in alert.partition("</div>")[0]
         phone.mock.status = 201
         assert bo.post(PATH, {"act": "on", "address": good}).status == 400, "it is no device"
         bo._service.http_client = HttpClient(bo._service.route)
@@ -290,9 +290,9 @@ def test_an_address_that_does_not_work_is_not_saved(
 def test_messages_cause_no_work_while_nobody_has_subscribed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    asked: list[object] = []
-    monkeypatch.setattr(push.PushOutlet, "_is_on", lambda _outlet: asked.append(True))
+    checks: list[object] = []
+    monkeypatch.setattr(push.PushOutlet, "_is_on", lambda _outlet: checks.append(True))
     with peers() as (ana, bo):
         mention(ana, bo)
         assert "mentioned you" in bo.get("/activity").text
-    assert len(asked) == 2, "each peer looks once, at its start"
+    assert len(checks) == 2, "each peer looks once, at its start"

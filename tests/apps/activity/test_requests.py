@@ -49,8 +49,8 @@ async def rows(site: Any, **options: Any) -> dict[str, dict[str, int]]:
 
 
 async def told(site: Any, after: int = 0) -> str | None:
-    found = (await site.get(f"/activity/news?after={after}&update=0")).json()["news"]
-    return found and str(found["summary"])
+    news = (await site.get(f"/activity/news?after={after}&update=0")).json()["news"]
+    return news and str(news["summary"])
 
 
 async def count(site: Any) -> int:
@@ -84,7 +84,7 @@ def test_a_stranger_has_one_quiet_row_until_followed(
         assert await rows(site) == {eve.id: {"mention": 40, "follow": 1, "name": 1}}
         assert (await told(site), await count(site)) == (None, 0)
         listed = (await site.call("activity.list", {"limit": 200}))["items"]
-        assert [each["isRequest"] for each in listed] == [True] * 42
+        assert [entry["isRequest"] for entry in listed] == [True] * 42
         page = (await site.get("/requests")).text
         assert "40 mentions, 1 name for you, follows you" in page
         assert re.search("Followed by.*Ana", page)
@@ -111,23 +111,23 @@ def test_a_stranger_has_one_quiet_row_until_followed(
 
 def test_answers_are_exempt_but_claimed_roots_are_not(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        eve, mine = writer(2), await say(site)
+        eve, own_post = writer(2), await say(site)
         record = await say(site, type="tag", version=1)
         other = now(eve)
-        now(eve, root=mine)
-        now(eve, root=mine, mentions=[site.own])
-        now(eve, type="vote", vote={"link": mine, "value": 1})
+        now(eve, root=own_post)
+        now(eve, root=own_post, mentions=[site.own])
+        now(eve, type="vote", vote={"link": own_post, "value": 1})
         now(eve, root=other, mentions=[site.own])
         now(eve, root=record)
         now(eve, type="vote", vote={"link": record, "value": 1})
         await site.receive(eve)
         requests = {eve.id: {"mention": 1, "reply": 1, "reaction": 1}}
         assert (await told(site), await rows(site)) == ("1 mention, 1 reply, 1 reaction", requests)
-        await site.call("activity.setThread", {"id": mine, "state": "muted"})
+        await site.call("activity.setThread", {"id": own_post, "state": "muted"})
         assert (await told(site), await rows(site)) == (None, requests)
-        await site.call("activity.setThread", {"id": mine, "state": "default"})
+        await site.call("activity.setThread", {"id": own_post, "state": "default"})
         assert await told(site)
-        await site.call("social.delete", {"id": mine})
+        await site.call("social.delete", {"id": own_post})
         assert await told(site) is None
         assert await rows(site) == {eve.id: {"mention": 2, "reply": 2, "reaction": 2}}
 
@@ -136,12 +136,12 @@ def test_answers_are_exempt_but_claimed_roots_are_not(visit: Any, writer: Any) -
 
 def test_the_own_profile_omits_requests_below_a_deleted_post(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        eve, mine = writer(2), await say(site)
-        now(eve, root=mine, text="unwelcome")
+        eve, own_post = writer(2), await say(site)
+        now(eve, root=own_post, text="unwelcome")
         await site.receive(eve)
         profile = f"/people/{segment_of(site.own)}"
         assert "unwelcome" in (await site.get(profile)).text
-        await site.call("social.delete", {"id": mine})
+        await site.call("social.delete", {"id": own_post})
         assert "unwelcome" not in (await site.get(profile)).text
 
     visit(scene)
@@ -150,8 +150,8 @@ def test_the_own_profile_omits_requests_below_a_deleted_post(visit: Any, writer:
 def test_rows_are_paged_and_return_after_a_dismissal(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(number) for number in range(1, 36)]
-        for each in people:
-            now(each, mentions=[site.own])
+        for person in people:
+            now(person, mentions=[site.own])
         await site.receive(*people)
         first = (await site.get("/requests")).text
         (older,) = re.findall('href="([^"]+)" rel="next"', first)
@@ -165,7 +165,7 @@ def test_rows_are_paged_and_return_after_a_dismissal(visit: Any, writer: Any) ->
         await site.post("/requests", {"newest": re.findall(r'"newest" value="(\d+)', first)[0]})
         now(people[0], mentions=[site.own])
         await site.receive(people[0])
-        assert await rows(site) == {each.id: {"mention": 2} for each in people[:2]}
+        assert await rows(site) == {person.id: {"mention": 2} for person in people[:2]}
         with pytest.raises(ApiError, match="not a person"):
             await site.call("activity.dismissRequests", {"id": ""})
 
@@ -190,8 +190,8 @@ def test_a_flood_hides_nothing_of_a_friend(
             author.add(json.loads(box), time.time() * 1000)
         await site.receive(ana, bob, eve)
         assert await told(site) == "1 mention, 1 private message"
-        found = await rows(site)
-        assert {feed: found[feed]["mention"] for feed in found} == {bob.id: 1, eve.id: 10}
+        counts = await rows(site)
+        assert {feed: counts[feed]["mention"] for feed in counts} == {bob.id: 1, eve.id: 10}
 
     visit(scene)
 
@@ -237,7 +237,7 @@ def test_only_the_host_and_known_people_move_a_reminder(
         async def move(author: Any, hours: int) -> list[int]:
             now(author, type="about", about=key, startDateTime={"epoch": soon + hours * HOUR_MS})
             await site.receive(author)
-            return [each["startMs"] for each in await site.call("gatherings.reminders", {})]
+            return [reminder["startMs"] for reminder in await site.call("gatherings.reminders", {})]
 
         await move(host, 0)
         await say(site, type="contact", contact=(ana := writer(3)).id, following=True)
@@ -259,7 +259,7 @@ def test_only_the_host_and_known_people_move_a_reminder(
 
 
 def test_the_index_does_not_depend_on_the_order() -> None:
-    found = [
+    events = [
         Event(number, FeedId(f"@{number % 5}"), 0, concern, is_request=number % 5 > 1)
         for number in range(1, 60)
         for concern in [
@@ -270,8 +270,8 @@ def test_the_index_does_not_depend_on_the_order() -> None:
     ]
     in_order = EventIndex()
     shuffled = EventIndex()
-    in_order.add(found)
-    for each in random.Random(1).sample(found * 2, 2 * len(found)):
-        shuffled.add([each])
+    in_order.add(events)
+    for event in random.Random(1).sample(events * 2, 2 * len(events)):
+        shuffled.add([event])
     assert shuffled.snapshot() == in_order.snapshot()
     assert len(in_order.snapshot().senders) == 3

@@ -29,13 +29,13 @@ DAY_MS = 86_400_000
 
 def item(text: str, **changes: Any) -> ActivityItem:
     sentence = N_("{name} asks", name="{name}")
-    made = ActivityItem(f"id of {text}", KEY, FEED, sentence, text, "/asked", time.time() * 1000)
-    return replace(made, **changes)
+    default = ActivityItem(f"id of {text}", KEY, FEED, sentence, text, "/asked", time.time() * 1000)
+    return replace(default, **changes)
 
 
 def app_with(items: list[ActivityItem], name: str = "asking") -> App:
     async def activity(_peer: Peer, now_ms: float) -> list[ActivityItem]:
-        return [each for each in items if each.at_ms <= now_ms]
+        return [update for update in items if update.at_ms <= now_ms]
 
     return App(name, "lichen.apps.activity", activity=activity)
 
@@ -48,7 +48,7 @@ def install(site: Any, name: str = "asking") -> list[Any]:
 
 
 async def texts(site: Any, **options: Any) -> list[str]:
-    return [each["text"] for each in (await site.call("activity.list", options))["items"]]
+    return [entry["text"] for entry in (await site.call("activity.list", options))["items"]]
 
 
 async def mention(site: Any, author: Any, text: str) -> Any:
@@ -108,14 +108,17 @@ def test_a_request_of_an_app_is_quiet_also_after_its_mark_is_gone(visit: Any, wr
         eve = writer(2)
         key = eve.write(type="post", text="Hello")
         await site.receive(eve)
-        asked = item("Club", message=key, author=eve.id, kind="invitation", is_request=True)
-        items += [asked, replace(asked, id="letter", text="Letter", kind="private", count=3)]
+        invitation = item("Club", message=key, author=eve.id, kind="invitation", is_request=True)
+        items += [
+            invitation,
+            replace(invitation, id="letter", text="Letter", kind="private", count=3),
+        ]
         (row,) = (await site.call("activity.requests"))["rows"]
         assert row["counts"] == {"private": 3, "invitation": 1}
         assert await texts(site) == ["Club"]
         assert "Letter" in (await site.get(f"/requests/{segment_of(eve.id)}")).text
         quiet = (await site.get("/activity/news?after=0&update=0")).json()
-        items[:] = [replace(asked, is_request=False)]
+        items[:] = [replace(invitation, is_request=False)]
         later = (await site.get(f"/activity/news?after=0&update={quiet['update']}")).json()
         assert (quiet["news"], later["news"]) == (None, None)
         assert "Club" in (await site.get("/activity")).text
@@ -129,11 +132,11 @@ def test_paging_skips_no_update(visit: Any, writer: Any) -> None:
         anna = writer(1)
         for number in range(12):
             stored = await mention(site, anna, f"Post {number}")
-            items += [item(f"Item {number} {each}", at_ms=stored.received_ms) for each in "abc"]
+            items += [item(f"Item {number} {letter}", at_ms=stored.received_ms) for letter in "abc"]
         paged = []
         before = None
         while page := (await site.call("activity.list", {"limit": 2, "before": before}))["items"]:
-            paged += [each["text"] for each in page]
+            paged += [entry["text"] for entry in page]
             before = page[-1]["receivedNo"]
         assert paged == await texts(site, limit=200)
         first = (await site.get("/activity")).text
@@ -191,24 +194,28 @@ def test_read_state_survives_a_restart_and_is_bounded(
 
 def test_the_browser_is_notified_once_and_without_private_text(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        items, told = install(site), (await site.get("/activity/news")).json()
+        items, response = install(site), (await site.get("/activity/news")).json()
 
         async def news() -> Any:
-            nonlocal told
-            path = f"/activity/news?after={told['after']}&update={told['update']}"
-            told = (await site.get(path)).json()
-            return told["news"]
+            nonlocal response
+            path = f"/activity/news?after={response['after']}&update={response['update']}"
+            response = (await site.get(path)).json()
+            return response["news"]
 
         items += [item("Soup?"), item("Last week", at_ms=time.time() * 1000 - 7 * DAY_MS)]
-        one = await news()
-        assert (one["title"], one["body"], one["path"]) == ("@AAAAAAA… asks", "Soup?", "/asked")
+        single = await news()
+        assert (single["title"], single["body"], single["path"]) == (
+            "@AAAAAAA… asks",
+            "Soup?",
+            "/asked",
+        )
         assert await news() is None
         items.append(item("Secret", is_private=True))
         expected = {"title": "1 update", "body": "", "path": "/activity", "items": []}
         assert (await news()).items() >= expected.items()
         items += [item("Bread?"), item("Secret too", is_private=True)]
         both = await news()
-        assert (both["title"], [each["text"] for each in both["items"]]) == (
+        assert (both["title"], [entry["text"] for entry in both["items"]]) == (
             "2 updates",
             ["Bread?"],
         )
@@ -242,7 +249,7 @@ def test_private_updates_are_not_cached_stored_or_given_to_a_public_token(
 ) -> None:
     async def scene(site: Any) -> None:
         install(site).append(item("Marzipan", is_private=True))
-        app = next(each for each in site.service.apps if each.name == "activity")
+        app = next(app for app in site.service.apps if app.name == "activity")
         with pytest.raises(ApiError, match="may not read private"):
             await inbox_of(PublicScriptPeer(site.service, app))
         assert len((await inbox_of(ScriptPeer(site.service, app))).events["update"]) == 1
@@ -251,8 +258,8 @@ def test_private_updates_are_not_cached_stored_or_given_to_a_public_token(
         assert "no-store" in page.headers["cache-control"]
 
     visit(scene)
-    files = [each for each in tmp_path.rglob("*") if each.is_file()]
-    assert not any(b"Marzipan" in each.read_bytes() for each in files)
+    files = [path for path in tmp_path.rglob("*") if path.is_file()]
+    assert not any(b"Marzipan" in file.read_bytes() for file in files)
 
 
 def test_an_app_that_fails_is_logged_once_and_left_out(visit: Any) -> None:
@@ -263,15 +270,19 @@ def test_an_app_that_fails_is_logged_once_and_left_out(visit: Any) -> None:
             log.reset()
             for _ in range(2):
                 assert await texts(site) == ["Soup?"]
-        assert [each["app"] for each in logged if "app" in each] == ["broken"]
+        assert [event["app"] for event in logged if "app" in event] == ["broken"]
 
     visit(scene)
 
 
 def test_the_command_shows_and_marks_updates() -> None:
     with peers(1, apps=[app_with([item("Red \x1b[31m", is_private=True)])]) as (ana,):
-        shown = ana.run("activity", "--kind", "update", "--mark-read").stdout
-        assert re.search(r" asks .* private  new\n +Red", shown)
-        assert "\x1b" not in shown
-        told = json.loads(ana.run("activity", "--since", "1d", "--json").stdout)
-        assert (told["detail"], told["link"], told["isUnread"]) == ("{name} asks", "/asked", False)
+        output = ana.run("activity", "--kind", "update", "--mark-read").stdout
+        assert re.search(r" asks .* private  new\n +Red", output)
+        assert "\x1b" not in output
+        entry = json.loads(ana.run("activity", "--since", "1d", "--json").stdout)
+        assert (entry["detail"], entry["link"], entry["isUnread"]) == (
+            "{name} asks",
+            "/asked",
+            False,
+        )

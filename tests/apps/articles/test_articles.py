@@ -42,20 +42,20 @@ def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
         assert page.count("<h3>A</h3>\n<h4>B</h4>") == 20
         assert 'href="https://example.org/"' in page
         drafts = site.service.store.local.drafts.all().items()
-        texts = [each.text for key, each in drafts if not key.endswith(" writer")]
+        texts = [draft.text for key, draft in drafts if not key.endswith(" writer")]
         assert texts == ["other window"]
         assert "Oven" in (await site.get("/articles")).text
         await site.post(path.replace("articles", "message") + "/delete", {})
-        for each in (path, f"{path}.json", "/articles"):
-            page = await site.get(each)
+        for page_path in (path, f"{path}.json", "/articles"):
+            page = await site.get(page_path)
             assert (page.status_code, re.findall("Oven|straw", page.text)) == (200, [])
 
         many = {
             "title": "Many",
             "text": " ".join(f"[{'w' * 80}]({writer(n).id})\n" for n in range(99)),
         }
-        made = await site.call("articles.publish", many)
-        assert 20 < len(made["message"]["value"]["content"]["mentions"]) < 99
+        published = await site.call("articles.publish", many)
+        assert 20 < len(published["message"]["value"]["content"]["mentions"]) < 99
 
     visit(scene)
 
@@ -67,7 +67,7 @@ def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.Mon
         never = blob_id_from_bytes(bytes(32))
         wanted: list[str] = []
         monkeypatch.setattr(blobs, "want", wanted.append)
-        for blob, words in (
+        for blob, notice in (
             (await blobs.add("Käse\r\n".encode("utf-16")), "<p>Käse</p>"),
             (await blobs.add(b"\x89PNG\xff\xff"), "no readable text"),
             (await blobs.add(b"x" * (TEXT_BYTES_MAX + 1)), "too long to show"),
@@ -76,7 +76,7 @@ def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.Mon
         ):
             key = anna.write(type="blog", blog=blob, title=[], summary=1, thumbnail=never)
             await site.receive(anna)
-            assert words in (await site.get(path_of(key))).text
+            assert notice in (await site.get(path_of(key))).text
         assert wanted == []
         await site.call("social.follow", {"id": anna.id})
         assert "computers are asked" in (await site.get(path_of(key))).text

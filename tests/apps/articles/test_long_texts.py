@@ -15,5 +15,5 @@ def test_the_rest_of_a_slow_text_is_plain(monkeypatch: pytest.MonkeyPatch) -> No
         spent.append(markdown.LONG_TEXT_S_MAX)
         return "<hr>"
 
-    shown = markdown.render_long(("![" * 2000 + "<b>\n\n") * 5, render_slowly)
-    assert (shown.count("<hr>"), shown.count("&lt;b&gt;")) == (1, 4)
+    rendered = markdown.render_long(("![" * 2000 + "<b>\n\n") * 5, render_slowly)
+    assert (rendered.count("<hr>"), rendered.count("&lt;b&gt;")) == (1, 4)

@@ -21,9 +21,9 @@ def test_bookmarks_are_private(visit: Any, writer: Any) -> None:
         for path in paths * 2:
             await site.post(f"{path}/bookmark", {})
         assert (await site.post(f"{paths[1]}/tag", {"name": "x"})).status_code == 400
-        assert [type(each) for each in site.own_messages()] == [str] * 4
+        assert [type(content) for content in site.own_messages()] == [str] * 4
         lines = (await site.get("/bookmarks.json")).json()["lines"]
-        assert [each["title"] or each["state"] for each in lines] == [
+        assert [line["title"] or line["state"] for line in lines] == [
             "missing",
             "private",
             "spoiler",
@@ -61,10 +61,10 @@ def test_tags_of_several_people(visit: Any, writer: Any) -> None:
         path = f"/tags/{segment_of(tag)}.json"
         for name, status in ((" #bread ", 303), ("BREAD", 303), (" ", 400), ("x" * 41, 400)):
             assert (await site.post(form, {"name": name})).status_code == status
-        assert [each["root"] for each in site.own_messages()] == [tag]
+        assert [content["root"] for content in site.own_messages()] == [tag]
         first = (await site.get(path)).json()
         second = (await site.get(f"{path}?{first['older']}")).json()
-        listed = [each["id"] for each in first["lines"] + second["lines"]]
+        listed = [line["id"] for line in first["lines"] + second["lines"]]
         assert (first["tag"], listed) == ("Bread", [posts[0], *posts[:1:-1]])
         await site.call("social.block", {"id": anna.id})
         assert len((await site.get(path)).json()["lines"]) == 1

@@ -23,19 +23,19 @@ def test_a_question_waits_for_an_answer_that_is_not_kept_if_it_matters(
 ) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy)
-    asked = [
+    old_polls = [
         ask(ana, old, "proposal", title="Clear"),
         ask(ben, old, "date", *DATES, title="Clear date"),
         ask(ana, old, "proposal", title="Veto", rule="consent"),
         ask(ana, old, "proposal", title="Quorum", quorum=100),
         ask(ana, old, "choice", "Oak", "Elm", title="Tie"),
     ]
-    for key in asked:
+    for key in old_polls:
         answer(cy, key, 1)
     ana.call(api.NameDeputy(old, ben.id))
     new = ben.call(api.Continue(old)).id
     until(lambda: ben.call(api.GetCircle(new)).member_count == 3)
-    clear, date, veto, quorum, tie = keys = [poll(ben, key).replaced_by for key in asked]
+    clear, date, veto, quorum, tie = keys = [poll(ben, key).replaced_by for key in old_polls]
     for key in keys:
         answer(ben, key, 0)
         answer(ana, key, int(key == tie))
@@ -57,14 +57,16 @@ def test_a_question_waits_for_an_answer_that_is_not_kept_if_it_matters(
 def test_a_question_that_moves_keeps_a_later_deadline(trio: list[RunningPeer]) -> None:
     ana, ben, _ = trio
     old = found_circle(ana, ben)
-    long, short = (ask(ana, old, "proposal", title=each, until=each) for each in ("8w", "1d"))
+    long, short = (
+        ask(ana, old, "proposal", title=duration, until=duration) for duration in ("8w", "1d")
+    )
     long_ms = poll(ana, long).deadline_ms
     ana.call(api.NameDeputy(old, ben.id))
     new = ben.call(api.Continue(old)).id
-    kept, renewed = (poll(ben, poll(ben, key).replaced_by) for key in (long, short))
-    assert kept.deadline_ms == long_ms
+    unchanged, renewed = (poll(ben, poll(ben, key).replaced_by) for key in (long, short))
+    assert unchanged.deadline_ms == long_ms
     assert renewed.deadline_ms > poll(ana, short).deadline_ms
-    for request in api.AskAgain(long, "2d", new), api.AskAgain(kept.id):
+    for request in api.AskAgain(long, "2d", new), api.AskAgain(unchanged.id):
         assert poll(ben, ben.call(request).id).deadline_ms < long_ms
     day = dt.datetime.fromtimestamp(long_ms / 1000).astimezone().date()
     assert f'value="{day}"' in ben.get(f"/questions/new?again={segment_of(long)}").text
@@ -75,14 +77,14 @@ def test_a_host_counts_once_it_has_called_but_stops_no_script(
 ) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy, is_private=True)
-    told = {cy.id: Uptime(0)}
+    uptimes = {cy.id: Uptime(0)}
     monkeypatch.setattr(Peer, "hosts", lambda _: {cy.id: ben.id})
-    monkeypatch.setattr(replication, "read_uptime", lambda _, host: told.get(host))
-    first, key = (ask(ana, circle, "proposal", until=each) for each in ("1d", "4d"))
+    monkeypatch.setattr(replication, "read_uptime", lambda _, host: uptimes.get(host))
+    first, key = (ask(ana, circle, "proposal", until=duration) for duration in ("1d", "4d"))
     answer(ben, key, "agree")
     skip_days(3)
     assert verdict(ana, first)[0] == "rejected"
-    told[ben.id] = Uptime(0)
+    uptimes[ben.id] = Uptime(0)
     skip_days(3)
     until(lambda: "No " not in text_of(ana.get(f"{poll_path(key)}/close")))
     with refused("Extend it first"):
@@ -104,6 +106,6 @@ def test_no_extension_is_offered_once_all_dates_have_passed(
         skip_days(days)
         for path in pages:
             assert ("Extend the deadline" in text_of(ana.get(path))) == is_offered, path
-        shown = ana.run("poll", "show", key)
-        assert ("--until" in shown.stderr) == is_offered
-        assert shown.stdout.count("are missing from: Ben") == 1
+        printed = ana.run("poll", "show", key)
+        assert ("--until" in printed.stderr) == is_offered
+        assert printed.stdout.count("are missing from: Ben") == 1

@@ -45,10 +45,10 @@ def test_one_wrong_clock_closes_nothing(trio: Trio, monkeypatch: pytest.MonkeyPa
 @pytest.mark.parametrize(("received_ms", "is_early"), [(START_MS, True), (DEADLINE_MS, False)])
 def test_a_close_is_marked_if_it_arrives_early(received_ms: int, is_early: bool) -> None:
     log = StatementLog()
-    asked = log.ask("proposal")
-    close = content.encode_close(asked, None, (), (0, 0, 0, 0))
+    proposal = log.ask("proposal")
+    close = content.encode_close(proposal, None, (), (0, 0, 0, 0))
     log.write(ANA, close, START_MS + 31 * DAY_MS, received_ms=received_ms)
-    assert deadlines.arrived_early(log.tally(asked)) == is_early
+    assert deadlines.arrived_early(log.tally(proposal)) == is_early
 
 
 def test_a_veto_outlasts_a_change_of_rule(trio: Trio) -> None:
@@ -73,30 +73,30 @@ def test_a_veto_outlasts_a_change_of_rule(trio: Trio) -> None:
 def test_a_proposal_that_crossed_a_change_of_rule_is_marked() -> None:
     log = StatementLog()
     circle = log.found(ANA, BEN, CY, **{"pass": "consent"})
-    asked = log.ask("proposal", circle, asker=BEN)
+    proposal = log.ask("proposal", circle, asker=BEN)
     entry = {"type": "circle", "circle": circle, "after": log.circle(circle).last}
     log.write(ANA, entry | {"pass": "majority"}, START_MS + 1)
-    log.answer(asked, ANA, AGREE)
-    log.answer(asked, BEN, AGREE)
-    assert not proposals.is_decided_by_change(log.tally(asked))
-    log.answer(asked, CY, BLOCK)
-    assert proposals.is_decided_by_change(log.tally(asked))
+    log.answer(proposal, ANA, AGREE)
+    log.answer(proposal, BEN, AGREE)
+    assert not proposals.is_decided_by_change(log.tally(proposal))
+    log.answer(proposal, CY, BLOCK)
+    assert proposals.is_decided_by_change(log.tally(proposal))
 
 
 def test_only_the_steward_of_the_time_omits_answers() -> None:
     log = StatementLog()
     circle = log.found(ANA, BEN, CY, DEE)
-    asked = log.ask("proposal", circle)
+    proposal = log.ask("proposal", circle)
     for feed in CY, DEE:
-        log.answer(asked, feed, AGREE)
-    log.withdraw(asked, CY)
-    assert copies.may_count(log.tally(asked), CY)
-    log.write(ANA, content.encode_omission(asked, copies.to_omit(log.tally(asked)).items()))
+        log.answer(proposal, feed, AGREE)
+    log.withdraw(proposal, CY)
+    assert copies.may_count(log.tally(proposal), CY)
+    log.write(ANA, content.encode_omission(proposal, copies.to_omit(log.tally(proposal)).items()))
     log.enter(circle, ANA, steward=BEN)
     for liar in ANA, CY:
-        log.write(liar, content.encode_omission(asked, [(DEE, 9)]))
-    assert not copies.may_count(log.tally(asked), CY)
-    assert [each.author for each in log.tally(asked).count.answers] == [DEE]
+        log.write(liar, content.encode_omission(proposal, [(DEE, 9)]))
+    assert not copies.may_count(log.tally(proposal), CY)
+    assert [answer.author for answer in log.tally(proposal).count.answers] == [DEE]
 
 
 def test_a_task_stays_done_when_somebody_leaves() -> None:
@@ -107,7 +107,7 @@ def test_a_task_stays_done_when_somebody_leaves() -> None:
     log.answer(done, BEN, 2)
     log.enter(circle, ANA, remove=[BEN])
     log.answer(other, BEN, 2, at_ms=START_MS + 1)
-    statuses = [board.task_of(log.tally(each), START_MS).status for each in (done, other)]
+    statuses = [board.task_of(log.tally(task), START_MS).status for task in (done, other)]
     assert statuses == ["done", "needed"]
 
 
@@ -123,10 +123,10 @@ def test_a_task_stays_done_when_somebody_leaves() -> None:
 )
 def test_a_pledge_names_those_for_whom_others_wait(step: int, companions: dict, need: Need) -> None:
     log = StatementLog()
-    asked = log.ask("pledge", log.found(ANA, BEN, CY, DEE), [step])
-    for feed, named in companions.items():
-        log.answer(asked, feed, 0, companions=named)
-    assert pledges.need_of(log.tally(asked)) == need
+    pledge = log.ask("pledge", log.found(ANA, BEN, CY, DEE), [step])
+    for feed, awaited in companions.items():
+        log.answer(pledge, feed, 0, companions=awaited)
+    assert pledges.need_of(log.tally(pledge)) == need
 
 
 def test_the_advice_on_a_pledge_comes_true(trio: Trio, skip_days: Callable[[float], None]) -> None:
@@ -173,10 +173,10 @@ def test_a_street_that_lost_its_seat_is_named() -> None:
     log = StatementLog()
     street = log.found(BEN)
     village = log.found(ANA, BEN, seats={BEN: street})
-    asked = log.ask("proposal", village, count="people")
-    assert copies.unseated(log.tally(asked)) == []
+    proposal = log.ask("proposal", village, count="people")
+    assert copies.unseated(log.tally(proposal)) == []
     log.enter(village, ANA, remove=[BEN])
-    assert copies.unseated(log.tally(asked)) == [BEN]
+    assert copies.unseated(log.tally(proposal)) == [BEN]
 
 
 def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio: Trio) -> None:

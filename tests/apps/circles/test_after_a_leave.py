@@ -28,7 +28,7 @@ def unrecorded(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def chat_of(peer: RunningPeer, circle: str) -> str:
     group = peer.call(api.GetCircle(circle)).group
-    (root,) = (each["root"] for each in peer.call("groups.list") if each["id"] == group)
+    (root,) = (listed["root"] for listed in peer.call("groups.list") if listed["id"] == group)
     return text_of(peer.get(f"/groups/{segment_of(root)}"))
 
 
@@ -74,10 +74,10 @@ def test_a_gathering_says_that_its_organiser_has_left(trio: Trio, skip_days: Ski
     key = cy.call("gatherings.create", brunch)["id"]
     path = f"/gatherings/{segment_of(key)}"
     pages = "/", path, f"/gatherings?circle={segment_of(circle)}"
-    assert not any("organiser has left" in text_of(ben.get(each)) for each in pages)
+    assert not any("organiser has left" in text_of(ben.get(page)) for page in pages)
     assert re.search(r'class="tile +with-month"><i>\w+</i> \d+ <i>\w+</i>', ben.get("/").text)
     cy.call(api.Leave(circle))
-    assert all("The organiser has left" in text_of(ben.get(each)) for each in pages)
+    assert all("The organiser has left" in text_of(ben.get(page)) for page in pages)
     assert "The organiser has left" in ben.run("gathering", "show", key).stdout
     assert "I will attend" in text_of(ben.get(path))
     skip_days(5)
@@ -87,18 +87,18 @@ def test_a_gathering_says_that_its_organiser_has_left(trio: Trio, skip_days: Ski
 def test_namesakes_who_have_left_are_told_by_the_day(trio: Trio, skip_days: Skip) -> None:
     ana, *annas = trio
     circle = found_circle(ana, *annas, is_private=True)
-    for each in annas:
-        each.call(api.SetProfile(circle, name="Anna"))
-        ask(each, circle, "task")
-    for each in annas:
-        each.call(api.Leave(circle))
+    for anna in annas:
+        anna.call(api.SetProfile(circle, name="Anna"))
+        ask(anna, circle, "task")
+    for anna in annas:
+        anna.call(api.Leave(circle))
         skip_days(2)
     assert (
         len({*re.findall(r"Anna · member until (\w+ \d+, \d+) left\.", chat_of(ana, circle))}) == 2
     )
     # Each is also marked where the other is not shown.
-    for each in ana.call(api.ListPolls(circle=circle)):
-        assert re.search(r"Anna\W+member until ", text_of(ana.get(poll_path(each.id))))
+    for question in ana.call(api.ListPolls(circle=circle)):
+        assert re.search(r"Anna\W+member until ", text_of(ana.get(poll_path(question.id))))
 
 
 def test_a_met_pledge_is_named_before_and_after(trio: Trio) -> None:
@@ -157,7 +157,7 @@ def test_recording_a_leave_repeats_no_news_and_a_newcomer_gets_none() -> None:
     with network.installed():
         circle = ana.call(api.Create("Mill Lane")).id
         for peer in network.peers.values():
-            peer.follows.update(each.id for each in (ana, ben, cy, nora) if each is not peer)
+            peer.follows.update(member.id for member in (ana, ben, cy, nora) if member is not peer)
         network.settle()
         for peer in ben, cy:
             peer.call(api.Join(circle))
@@ -170,13 +170,13 @@ def test_recording_a_leave_repeats_no_news_and_a_newcomer_gets_none() -> None:
         network.settle()
         until(lambda: network.settle() or cy.id not in ben.call(api.GetCircle(circle)).members)
         items = news.items(ben, ben.now_ms)
-        assert [each.message for each in items if each.id.startswith("freed")] == [leave]
-        assert not any(each.id.startswith("left") for each in items)  # the circle is public
-        assert f"left {leave}" in {each.id for each in news.items(ana, ana.now_ms)}
+        assert [entry.message for entry in items if entry.id.startswith("freed")] == [leave]
+        assert not any(entry.id.startswith("left") for entry in items)  # the circle is public
+        assert f"left {leave}" in {entry.id for entry in news.items(ana, ana.now_ms)}
 
         network.now_ms += DAY_MS
         nora.call(api.Join(circle))
         network.settle()
         ana.call(api.Admit(circle, everybody=True))
         network.settle()
-        assert f"asked {rota}" not in {each.id for each in news.items(nora, nora.now_ms)}
+        assert f"asked {rota}" not in {entry.id for entry in news.items(nora, nora.now_ms)}

@@ -55,8 +55,8 @@ def test_a_pledge_is_reached_without_its_asker_and_then_met(trio: Trio) -> None:
         for path in poll_path(key), circle_path(circle), "/questions":
             assert ENOUGH in text_of(ben.get(path))
         assert 'name="drop"' not in ben.get(poll_path(key)).text, "a stray tap must not withdraw"
-        for words in ("list",), ("show", key):
-            assert ENOUGH in ben.run("poll", *words).stdout
+        for args in ("list",), ("show", key):
+            assert ENOUGH in ben.run("poll", *args).stdout
         ben.call("activity.markRead", {})
         answer(cy, key, 0, reason="With a spade")
         assert pledge_news(ben) == [(REACHED, False)]
@@ -218,8 +218,8 @@ def test_a_terminal_asks_back_and_a_script_does_not(
         key = created.stdout.strip()
         lichen("poll", "answer", key, "200", "--amount", "250", *flags)
         assert not replies
-        shown = json.loads(lichen("poll", "show", key, "--json").stdout)
-        return [row["amount"] for row in shown["answers"]]
+        details = json.loads(lichen("poll", "show", key, "--json").stdout)
+        return [row["amount"] for row in details["answers"]]
 
     assert pledge(replies=[]) == [25000]
     monkeypatch.setattr(poll_commands, "is_attended", lambda _out: True)
@@ -238,9 +238,9 @@ def test_a_closed_pledge_shows_what_was_counted_apart_from_what_has_changed(trio
     assert verdict(ben, key) == ("met", (0,))
     assert "Changed since" not in text_of(cy.get(poll_path(key)))
     answer(ben, key, 0, amount="25")
-    for shown in text_of(cy.get(poll_path(key))), cy.run("poll", "show", key).stdout:
-        assert "270 of 200 · now 45" in shown
-        counted, changed = shown.split("Counted at the close")[1].split("Changed since, or not")
+    for text in text_of(cy.get(poll_path(key))), cy.run("poll", "show", key).stdout:
+        assert "270 of 200 · now 45" in text
+        counted, changed = text.split("Counted at the close")[1].split("Changed since, or not")
         assert re.findall(r": (\d+) \W?EUR", counted) == ["20", "250"]
         assert re.findall(r": (\d+) \W?EUR", changed) == ["25"]
     option = poll(cy, key).options[0]

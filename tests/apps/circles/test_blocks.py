@@ -31,7 +31,7 @@ def write(peer: RunningPeer, text: str) -> Any:
 
 def caught_up(reader: RunningPeer, author: RunningPeer) -> None:
     """Wait for a feed, which the peers of a test do not do across a block."""
-    logs = [each._service.store.log for each in (reader, author)]
+    logs = [peer._service.store.log for peer in (reader, author)]
     until(lambda: reader.call("whoami") and len({log.received(author.id) for log in logs}) == 1)
 
 
@@ -71,16 +71,16 @@ def test_the_block_button_hides_a_steward_and_keeps_the_circle(trio: Trio) -> No
     assert "Without Cy" in text_of(ana.get(chat))
     assert "Without Cy" not in text_of(cy.get(chat))
     result = poll(ben, vote)
-    assert (result.state, [each.total for each in result.options][:2]) == ("checked", [0, 1])
+    assert (result.state, [option.total for option in result.options][:2]) == ("checked", [0, 1])
 
     path = circle_path(circle)
     for page in (chat, path, f"{path}/minutes", "/", "/circles", "/activity"):
         text = text_of(ben.get(page))
-        assert not any(each in text for each in ("Chatter", "Fell the oak", "Rude name")), page
+        assert not any(phrase in text for phrase in ("Chatter", "Fell the oak", "Rude name")), page
     assert "A question has a result" in text_of(ben.get("/activity"))
     assert "Fell the oak" in text_of(ben.get(poll_path(vote)))
-    shown, _, folded = ben.get(poll_path(rota)).text.partition("Show the guest")
-    assert ("Rude name" in shown, "Rude name" in folded) == (False, True)
+    visible, _, folded = ben.get(poll_path(rota)).text.partition("Show the guest")
+    assert ("Rude name" in visible, "Rude name" in folded) == (False, True)
 
 
 @pytest.mark.parametrize("is_private", [True, False])
@@ -96,7 +96,10 @@ def test_a_block_changes_no_fact_of_a_gathering(trio: Trio, is_private: bool) ->
     ben.call(gatherings.Edit(soup, start="2099-05-01 18:00", location="Shed"))
     caught_up(ana, ben)
     listed = ana.call(gatherings.List("attending"))
-    assert [(each.location, each.attendee_count) for each in listed] == [("Shed", 2), ("", 2)]
+    assert [(gathering.location, gathering.attendee_count) for gathering in listed] == [
+        ("Shed", 2),
+        ("", 2),
+    ]
     assert re.search("Shed.* 2 going", text_of(ana.get("/")))
     page = ana.get(f"/gatherings/{segment_of(party)}").text
     assert "I cannot attend" in page
@@ -105,7 +108,9 @@ def test_a_block_changes_no_fact_of_a_gathering(trio: Trio, is_private: bool) ->
     ben.call(gatherings.Cancel(party))
     caught_up(ana, ben)
     activity = text_of(ana.get("/activity"))
-    assert all(each in activity for each in ("changed the time", "changed the place", "cancelled"))
+    assert all(
+        phrase in activity for phrase in ("changed the time", "changed the place", "cancelled")
+    )
 
 
 def test_a_deputy_admits_the_neighbour_whom_they_block(trio: Trio) -> None:
@@ -124,12 +129,12 @@ def test_who_blocks_the_deputy_in_public_is_told_why_they_wait(trio: Trio) -> No
     assert "They are the deputy" in text_of(cy.get(f"/moderation/{segment_of(ben.id)}"))
     assert "They are the deputy" in cy.run("block", ben.id).stderr
     new = ben.call(api.Continue(circle)).id
-    until(lambda: new in [each.id for each in cy.call(api.ListCircles())])
+    until(lambda: new in [listed.id for listed in cy.call(api.ListCircles())])
     reason = "in public, so your requests and answers cannot reach them"
     for path in circle_path(new), "/":
         assert reason in text_of(cy.get(path)), path
-    shown = cy.run("circle", "show", new)
-    assert (reason in shown.stdout, "lichen unblock @" in shown.stderr) == (True, True)
+    printed = cy.run("circle", "show", new)
+    assert (reason in printed.stdout, "lichen unblock @" in printed.stderr) == (True, True)
     assert reason in cy.run("circle", "join", new).stderr
     withheld = "in public, so this will not arrive"
     assert withheld in cy.run("group", "write", "Mill Lane", "Hello").stderr
@@ -137,7 +142,7 @@ def test_who_blocks_the_deputy_in_public_is_told_why_they_wait(trio: Trio) -> No
     reveal_block(cy, ben)
     until(lambda: "You are blocked by Cy" in text_of(ben.get(circle_path(new))))
 
-    assert cy.run(*shown.stderr.partition("Or: lichen ")[2].split()[:3]).returncode == 0
+    assert cy.run(*printed.stderr.partition("Or: lichen ")[2].split()[:3]).returncode == 0
     assert reason not in text_of(cy.get("/"))
     assert "Others may still pass" in cy.run("group", "write", "Mill Lane", "Hello").stderr
 
@@ -149,8 +154,8 @@ def test_an_answer_that_a_block_stops_is_marked(trio: Trio) -> None:
     cy.call("moderation.block", {"id": ana.id})
     reveal_block(cy, ana)
     until(lambda: "Cy (cannot arrive here)" in text_of(ana.get(poll_path(vote))))
-    shown = ana.run("poll", "show", vote).stdout
-    assert re.findall(r"(\w+) \(.*\) · cannot arrive here", shown) == ["Cy"]
+    output = ana.run("poll", "show", vote).stdout
+    assert re.findall(r"(\w+) \(.*\) · cannot arrive here", output) == ["Cy"]
 
 
 def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
@@ -159,19 +164,19 @@ def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
     ben.call("moderation.mute", {"id": ana.id})
     write(ben, "Good morning")
     write(ana, "Chatter")
-    assert [each.unread for each in ben.call(ListGroups())] == [0]
+    assert [group.unread for group in ben.call(ListGroups())] == [0]
     chats = text_of(ben.get("/private"))
     assert ("Chatter" in chats, "Good morning" in chats) == (False, True)
     ana.call(api.Pin(circle, text="Bins on Monday"))
     vote = ask(ana, circle, "proposal", title="Fell the oak")
     ana.call("gatherings.create", {"title": "Party", "start": "2099-06-01 18:00", "circle": circle})
     page = text_of(ben.get(circle_path(circle)))
-    assert all(each in page for each in ("Bins on Monday", "Fell the oak", "Party"))
+    assert all(title in page for title in ("Bins on Monday", "Fell the oak", "Party"))
     chat = text_of(ben.get(chat_of(ben)[1]))
-    assert [each in chat for each in ("Chatter", "Fell the oak", "Party")] == [False, True, True]
+    assert [title in chat for title in ("Chatter", "Fell the oak", "Party")] == [False, True, True]
     assert "hidden" not in text_of(ben.get(poll_path(vote)))
     activity = text_of(ben.get("/activity"))
-    assert all(each in activity for each in ("Bins on Monday", "Fell the oak"))
+    assert all(title in activity for title in ("Bins on Monday", "Fell the oak"))
 
 
 def test_a_key_that_only_a_switch_names_is_a_question(trio: Trio) -> None:

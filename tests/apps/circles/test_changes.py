@@ -51,8 +51,8 @@ def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
     )
     page = ben.get(poll_path(old))
     assert page.path == path != poll_path(old)
-    for words in "1 has not answered this date", "Picnik", "before the correction", "12:00":
-        assert words in text_of(page)
+    for phrase in "1 has not answered this date", "Picnik", "before the correction", "12:00":
+        assert phrase in text_of(page)
     assert "changed the dates" in activity(ben)
     assert "was corrected" not in activity(ben)
     assert "Question: Picnic" in text_of(ben.get("/private"))
@@ -86,19 +86,19 @@ def test_a_shift_is_given_up_and_offered(trio: Trio, skip_days: Skip) -> None:
     with refused("has begun"):
         answer(cy, key, 1)
     ben.post(poll_path(key), {"drop": "2"})
-    assert [each.next_shift for each in ben.call(api.ListPolls("promises"))] == [3]
+    assert [promise.next_shift for promise in ben.call(api.ListPolls("promises"))] == [3]
     assert "A shift is free" in activity(cy)
     cy.post(poll_path(key), {"add": "2"})
     assert "A shift is free" not in activity(ana)
     answer(ben, key, withdraw=True)
-    assert [each.total for each in poll(ana, key).options] == [1, 0, 1, 0]
+    assert [option.total for option in poll(ana, key).options] == [1, 0, 1, 0]
     assert not ben.call(api.ListPolls("promises"))
     assert day(30) in poll(ana, ana.call(api.AskAgain(key)).id).options[0].label
     answer(ben, key, 3)
     ana.call(api.RemoveForGood(circle, [ben.id]))
     rota = poll(cy, key)
-    assert [each.total for each in rota.options] == [1, 0, 1, 0]
-    assert [each.choices for each in rota.answers if each.author == ben.id] == [[0]]
+    assert [option.total for option in rota.options] == [1, 0, 1, 0]
+    assert [reply.choices for reply in rota.answers if reply.author == ben.id] == [[0]]
 
 
 def test_a_job_without_a_time_is_taken_on_its_day(trio: Trio, skip_days: Skip) -> None:
@@ -113,7 +113,7 @@ def test_a_job_without_a_time_is_taken_on_its_day(trio: Trio, skip_days: Skip) -
     skip_days((start_ms / 1000 - time.time()) / 86_400 + 0.4)
     ben.post(poll_path(key), {"add": "0"})
     cy.call(api.GiveUp(key, [0]))
-    assert [each.author for each in poll(ana, key).answers if each.choices] == [ben.id]
+    assert [reply.author for reply in poll(ana, key).answers if reply.choices] == [ben.id]
     assert "A shift is free" in activity(ana)
     ana.call(api.ChangePoll(short, until="1d"))
     answer(cy, short, 0)
@@ -137,7 +137,7 @@ def test_a_freed_shift_is_taken_after_the_deadline(trio: Trio, skip_days: Skip) 
         answer(cy, key, 1)
     assert re.findall('aria-disabled="(\\w+)"', cy.get(poll_path(key)).text) == ["false", "true"]
     cy.post(poll_path(key), {"tap": "", "add": "0"})
-    assert [each.total for each in poll(ana, key).options] == [1, 0]
+    assert [option.total for option in poll(ana, key).options] == [1, 0]
     answer(ben, ana.call(api.ChangePoll(key, add_dates=[f"{day(30)} 10:00"])).id, 2)
 
 
@@ -161,7 +161,7 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
     ana.post(f"{poll_path(old)}/change", {name: html.unescape(text) for name, text in fields})
 
     new = poll(ben, old)
-    assert [(each.total, each.number) for each in new.options] == [(1, 2), (0, 1), (0, 1)]
+    assert [(option.total, option.number) for option in new.options] == [(1, 2), (0, 1), (0, 1)]
     assert new.deadline_ms == new.options[2].start_ms
     assert (notes(ben, old), notes(cy, old)) == ({"slot-lost"}, set())
     assert "a slot that you had taken" in activity(ben)
@@ -169,7 +169,7 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
     with refused("have changed"):
         cy.call(api.GiveUp(old, [1]))
     assert "have changed" in cy.post(poll_path(old), {"drop": "0"}).text
-    assert [each.next_shift for each in cy.call(api.ListPolls("promises"))] == [0]
+    assert [promise.next_shift for promise in cy.call(api.ListPolls("promises"))] == [0]
 
     ana.call(api.Leave(circle))
     with refused("take it over first"):
@@ -179,17 +179,17 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
     assert "can overbook" in page
     cy.post(poll_path(new.id), {"act": "take-over"})
     cy.call(api.ChangePoll(new.id, drop_dates=[1]))
-    assert [each.total for each in poll(ben, old).options] == [1, 0]
+    assert [option.total for option in poll(ben, old).options] == [1, 0]
 
 
 def test_a_job_of_today_is_a_shift_and_a_plain_slot_is_corrected(trio: Trio) -> None:
     ana = trio[0]
     key = ask(ana, None, "sign-up", f"Bar {day(0)}", f"Bar {day(1)}", zone="UTC")
-    assert all(each.start_ms for each in poll(ana, key).options)
+    assert all(option.start_ms for option in poll(ana, key).options)
     key = ask(ana, None, "sign-up", "Cack", "Tea")
     answer(ana, key, "Tea")
     ana.run("poll", "change", key, "--drop-slot", "Cack", "--add-slot", "Cake = 3")
-    options = [(each.label, each.total, each.number) for each in poll(ana, key).options]
+    options = [(option.label, option.total, option.number) for option in poll(ana, key).options]
     assert options == [("Tea", 1, 1), ("Cake", 0, 3)]
 
 
@@ -214,9 +214,9 @@ def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> 
     ben.call(api.Join(village, seat=found_circle(ben)))
     ana.call(api.Admit(village, everybody=True))
     key, other = (ask(cy, village, "pledge", "2, 9", count_people=True) for _ in range(2))
-    copy, other_copy = (ben.call(api.PassDown(each)).id for each in (key, other))
-    for peer, each in (ben, copy), (ben, other_copy), (ana, key):
-        answer(peer, each, "2")
+    copy, other_copy = (ben.call(api.PassDown(original)).id for original in (key, other))
+    for peer, question in (ben, copy), (ben, other_copy), (ana, key):
+        answer(peer, question, "2")
     with refused("keeps its dates"):
         cy.call(api.ChangePoll(key, until="2w"))
     cy.call(api.ChangePoll(key, title="Clear the stream"))
@@ -234,7 +234,7 @@ def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> 
     cy.call(api.Leave(village))
     with refused("no longer a member"):
         cy.call(api.ClosePoll(key, anyway=True))
-    assert [each.duty for each in ana.call(api.ListPolls("waiting"))] == ["take-over"]
+    assert [question.duty for question in ana.call(api.ListPolls("waiting"))] == ["take-over"]
     assert "Take it over" in text_of(ana.get(poll_path(key)))
     assert "Clear the stream" in text_of(ana.post(poll_path(key), {"act": "take-over"}))
     assert not ana.call(api.TakeOver(key)).messages
@@ -243,8 +243,8 @@ def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> 
 
 
 def test_the_commands(tmp_path: Path) -> None:
-    def run(*words: str) -> str:
-        ended = run_command(tmp_path / "ana", "poll", *words)
+    def run(*args: str) -> str:
+        ended = run_command(tmp_path / "ana", "poll", *args)
         assert ended.returncode == 0, ended.stderr
         return ended.stdout.strip()
 

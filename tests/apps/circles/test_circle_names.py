@@ -44,7 +44,7 @@ def about(author: RunningPeer, subject: RunningPeer, **fields: str | None) -> No
 
 
 def names(viewer: RunningPeer, circle: MsgId) -> dict[str, str]:
-    return {each.feed: each.name for each in viewer.call(api.ListPeople(circle))}
+    return {person.feed: person.name for person in viewer.call(api.ListPeople(circle))}
 
 
 def chat_of(peer: RunningPeer, circle: MsgId) -> str:
@@ -56,7 +56,7 @@ def chat_of(peer: RunningPeer, circle: MsgId) -> str:
 def signed_by(peer: RunningPeer) -> str:
     """Return all that anybody can read in a feed."""
     run = peer._service.store.log.run(peer.id, 1, 999, 1 << 20)
-    return b"".join(each.data for each in run).decode()
+    return b"".join(message.data for message in run).decode()
 
 
 @pytest.fixture(scope="module")
@@ -114,8 +114,8 @@ def test_only_the_viewer_can_replace_a_name_or_a_photo(scene: Scene) -> None:
     until(lambda: "unbox=" in ana.get(person).text)
     for path in person, UPDATES, f"/private/{segment_of(ben.id)}":
         page = ana.get(path).text.partition("<main")[2]
-        assert all(each in page for each in ("Ben Okafor", "unbox=")), path
-        assert all(each not in page for each in ("Fool", segment_of(fake))), path
+        assert all(text in page for text in ("Ben Okafor", "unbox=")), path
+        assert all(text not in page for text in ("Fool", segment_of(fake))), path
     about(ana, ben, name="Benny", image=fake)
     page = ana.get(person)
     about(ana, ben, name=None, image=None)
@@ -129,8 +129,8 @@ def test_a_steward_with_a_public_name_chooses_another_for_one_circle(scene: Scen
     form = f"{circle_path(street)}/profile"
     assert "In public, you remain owl." in text_of(ana.get(form))
     ana.post(form, {"name": "Ana Silva", "place": "", "text": ""})
-    for each in ana, maria:
-        each.post(chat_of(each, club), {"text": "Hello", "act": "send"})
+    for member in ana, maria:
+        member.post(chat_of(member, club), {"text": "Hello", "act": "send"})
     assert names(maria, street)[ana.id] == "Ana Silva"
     assert names(maria, club) == {ana.id: "owl", maria.id: "moth"}
     assert "Silva" not in signed_by(ana)
@@ -193,7 +193,7 @@ def test_a_new_key_has_the_old_name_and_profile_until_it_says_otherwise(
     ana.call(api.Replace(lane, new.id, ben.id))
 
     def shown() -> tuple[str, str]:
-        (person,) = (each for each in ana.call(api.ListPeople(lane)) if each.feed == new.id)
+        (person,) = (member for member in ana.call(api.ListPeople(lane)) if member.feed == new.id)
         return person.name, person.place
 
     assert shown() == ("Ben Okafor", "14")

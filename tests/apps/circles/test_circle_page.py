@@ -19,9 +19,11 @@ def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> Non
     key = message_of(page.path.rpartition("/")[2])
     assert "Private · 1 member" in text_of(page)
     assert f'href="{path}/poster"' in page.text
-    assert [each for each in ("Board", "Open questions", "Closed") if each in text_of(page)] == []
+    assert [
+        heading for heading in ("Board", "Open questions", "Closed") if heading in text_of(page)
+    ] == []
 
-    chosen = {f"to-{segment_of(each.id)}": "on" for each in (ben, cy)}
+    chosen = {f"to-{segment_of(member.id)}": "on" for member in (ben, cy)}
     assert "Invited" in text_of(ana.post(path, {"act": "invite", **chosen}))
     assert {*ana.call(api.GetCircle(key)).invited} == {ben.id, cy.id}
     assert "This circle is private" in cy.get(path).text
@@ -31,7 +33,7 @@ def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> Non
     until(lambda: "2 members · 1 invited" in text_of(ana.get(path)))
     assert ana.call(api.GetCircle(key)).invited == [cy.id]
 
-    first, second = (ask(ana, key, "proposal", title=each) for each in ("Bench", "Ladder"))
+    first, second = (ask(ana, key, "proposal", title=title) for title in ("Bench", "Ladder"))
     answer(ben, second, "agree")
     html = ben.get(f"/thread/{segment_of(key)}").text
     assert 'id="circle"' in html
@@ -39,8 +41,8 @@ def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> Non
     assert html.index("Open questions") < html.index(f'data-row-of="{segment_of(second)}"')
 
     member = f"/members/{segment_of(ben.id)}"
-    for each in ("", "/minutes", "/settings", "/invite", "/pin", member, f"{member}/removal"):
-        assert "group" not in text_of(ana.get(path + each)).lower(), each
+    for suffix in ("", "/minutes", "/settings", "/invite", "/pin", member, f"{member}/removal"):
+        assert "group" not in text_of(ana.get(path + suffix)).lower(), suffix
     ana.call(api.RemoveForGood(key, [cy.id]))
     assert ana.call(api.GetCircle(key)).invited == []
     with refused("removed for good"):
@@ -64,9 +66,9 @@ def test_a_link_leads_to_a_public_circle_and_into_it(trio: Trio) -> None:
 
 
 def test_founding_prints_the_role_and_one_next_step(trio: list[RunningPeer]) -> None:
-    said = trio[0].run("circle", "create", "Mill Lane").stderr
-    assert "founded" not in said
-    assert (said.count("Next:"), said.count("Or:")) == (1, 1)
+    stderr = trio[0].run("circle", "create", "Mill Lane").stderr
+    assert "founded" not in stderr
+    assert (stderr.count("Next:"), stderr.count("Or:")) == (1, 1)
 
 
 def test_a_member_is_told_who_can_make_a_poster(trio: list[RunningPeer]) -> None:
@@ -78,6 +80,6 @@ def test_a_member_is_told_who_can_make_a_poster(trio: list[RunningPeer]) -> None
 def test_search_shows_a_task_without_its_states(trio: list[RunningPeer]) -> None:
     ana, ben, _ = trio
     ask(ana, found_circle(ana, ben), "task", title="Fix the gate")
-    shown = text_of(ben.get("/search?q=gate"))
-    assert "Fix the gate" in shown
-    assert "taken" not in shown
+    search_page = text_of(ben.get("/search?q=gate"))
+    assert "Fix the gate" in search_page
+    assert "taken" not in search_page

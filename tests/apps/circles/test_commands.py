@@ -26,15 +26,15 @@ class Person:
         self.id = self("whoami").strip()
         self("name", self.id, name)
 
-    def __call__(self, *words: str, code: Exit = Exit.DONE, stdin: str = "") -> str:
+    def __call__(self, *args: str, code: Exit = Exit.DONE, stdin: str = "") -> str:
         """Return the output of a command, and keep its messages in ``said``."""
-        ended = run_command(self.home, *words, stdin=stdin)
+        ended = run_command(self.home, *args, stdin=stdin)
         assert ended.returncode == code, ended.stderr
         self.said = ended.stderr
         return ended.stdout.rstrip("\n")
 
-    def json(self, *words: str) -> list[Any]:
-        return [json.loads(line) for line in self(*words, "--json").splitlines()]
+    def json(self, *args: str) -> list[Any]:
+        return [json.loads(line) for line in self(*args, "--json").splitlines()]
 
     def hears(self, other: Person) -> None:
         self("import", "--wait-audit", "-", stdin=other("export"))
@@ -77,9 +77,9 @@ def test_two_people_found_a_circle_and_meet_a_pledge(ana: Person, tmp_path: Path
     assert "closed it early" in ana.said
     ana("poll", "close", key, "--anyway")
     ana("poll", "answer", key, "--done")
-    (shown,) = ana.json("poll", "show", key)
-    assert shown["verdict"] == {"name": "met", "choices": [0]}
-    assert [each["amount"] for each in shown["answers"] if each["isDone"]] == [1250]
+    (details,) = ana.json("poll", "show", key)
+    assert details["verdict"] == {"name": "met", "choices": [0]}
+    assert [answer["amount"] for answer in details["answers"] if answer["isDone"]] == [1250]
 
     ana("name", "--private", "ben", "Grumpy")
     ana("circle", "hand-over", "mill", "grumpy")
@@ -91,8 +91,8 @@ def test_two_people_found_a_circle_and_meet_a_pledge(ana: Person, tmp_path: Path
     ana("circle", "leave", "mill")
     assert ana.json("circle", "list") == []
     log = ana("log")
-    for words in ("founds a circle", "asks to join", "leaves the circle", "closes the question"):
-        assert words in log
+    for phrase in ("founds a circle", "asks to join", "leaves the circle", "closes the question"):
+        assert phrase in log
 
 
 def test_dates_are_typed_in_a_zone_and_a_tie_is_settled(ana: Person) -> None:
@@ -107,9 +107,9 @@ def test_dates_are_typed_in_a_zone_and_a_tie_is_settled(ana: Person) -> None:
     ana("poll", "close", key, "--anyway")
     assert "A tie" in ana.said
     ana("poll", "outcome", key, "-", "--option", "3", stdin="At the bridge")
-    shown = ana("poll", "show", key)
-    assert "  2. Monday, May 18, 2099: 0 yes, 1 if need be\n" in shown
-    assert shown.endswith("Tuesday, May 19, 2099\n    > At the bridge")
+    output = ana("poll", "show", key)
+    assert "  2. Monday, May 18, 2099: 0 yes, 1 if need be\n" in output
+    assert output.endswith("Tuesday, May 19, 2099\n    > At the bridge")
     (copy,) = ana.json("poll", "show", ana("poll", "again", key, "--until", "2w"))
     assert (copy["isPrivate"], copy["options"][0]["label"]) == (True, "2099-05-17T05:00:00.000Z")
 
@@ -123,7 +123,7 @@ def test_a_date_with_two_readings_is_named(ana: Person) -> None:
     ana("poll", "change", done["id"], "--add-date", "2071-01-10 14:00-05:00")
     assert "an end. For a time with an offset, write “2071-01-10 14:00 UTC-05:00”" in ana.said
     (poll,) = ana.json("poll", "show", done["id"])
-    starts = [each["label"][8:16] for each in poll["options"]]
+    starts = [option["label"][8:16] for option in poll["options"]]
     assert starts == ["08T10:00", "09T19:00", "10T14:00"]
 
 
@@ -136,7 +136,7 @@ def test_a_question_is_passed_down_to_a_seat(ana: Person) -> None:
     assert "Next: lichen poll pass-down" in ana.said
     ana("poll", "pass-down", key)
     assert "will be reported in public" in ana.said
-    assert [each["origin"] for each in ana.json("poll", "list", "--circle", "mill")] == [key]
+    assert [listed["origin"] for listed in ana.json("poll", "list", "--circle", "mill")] == [key]
     ana("circle", "unseat", "village", "ana")
     assert "No longer a delegate" in ana.said
     assert ana("completion", "bash", "--line", "lichen poll list --circle v") == "Village"
@@ -210,7 +210,7 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(Output, "can_ask", lambda _out: True)
     monkeypatch.setattr(click, "confirm", lambda *_, **__: False)
     before = ana("export")
-    for words, warning in {
+    for args, warning in {
         ("poll", "new", "task", "Gate"): "This is public",
         ("poll", "new", "date", "Walk", "--date", "3.1.2071"): "This is public",
         ("poll", "again", key): "This is public",
@@ -220,7 +220,7 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
         ("circle", "invite", "house"): "for good",
         ("circle", "continue", "house"): "Nothing was published",
     }.items():
-        ana(*words, code=Exit.REFUSED)
+        ana(*args, code=Exit.REFUSED)
         assert warning in ana.said
     ana("circle", "continue", "house", "--yes", code=Exit.REFUSED)  # skips only the question
     assert "deputy" in ana.said.partition("Error")[2]
@@ -258,15 +258,15 @@ def test_hostile_text_is_inert(ana: Person) -> None:
         ana("publish", stdin=json.dumps(content))
         return str(json.loads(ana("export").splitlines()[-1])["key"])
 
-    place = publish(type="circle", name=HOSTILE)
+    circle = publish(type="circle", name=HOSTILE)
     details = {"type": "signUp", "choices": [HOSTILE], "needed": [1]}
-    key = publish(type="poll", title=HOSTILE, body=HOSTILE, details=details, circle=place)
+    key = publish(type="poll", title=HOSTILE, body=HOSTILE, details=details, circle=circle)
     details = {"type": "signUp", "choices": [0]}
     publish(type="position", root=key, details=details, reason=HOSTILE, guest=HOSTILE)
     publish(type="poll-resolution", root=key, body=HOSTILE)
-    commands = ("circle list", f"circle show {place}", f"circle minutes {place}", "poll list")
-    for each in (*commands, f"poll show {key}", "log"):
-        text = ana(*each.split()) + ana.said
+    commands = ("circle list", f"circle show {circle}", f"circle minutes {circle}", "poll list")
+    for command in (*commands, f"poll show {key}", "log"):
+        text = ana(*command.split()) + ana.said
         assert "b Passed" in text
         assert not {"\x1b", "\u202e"} & {*text}
         assert "Passed" not in map(str.strip, text.splitlines())

@@ -113,20 +113,20 @@ def test_a_poll_with_malformed_options_is_not_read(log: StatementLog, details: A
 @pytest.mark.parametrize(
     ("kind", "details"),
     [
-        *(("choice", {"choice": each}) for each in (2, -1, True, 0.5, "0", [0])),
+        *(("choice", {"choice": choice}) for choice in (2, -1, True, 0.5, "0", [0])),
         ("choice", {}),
         ("choice", {"type": "proposal", "choice": 0}),
         ("choice", {"type": "proposal", "choice": None}),
         ("date", {"choices": [0, 3]}),
         ("date", {"choices": [0], "maybe": [3]}),
-        *(("pledge", {"choice": 0, "amount": each}) for each in (None, 0, -5, 1.5, NUMBER_MAX)),
+        *(("pledge", {"choice": 0, "amount": amount}) for amount in (None, 0, -5, 1.5, NUMBER_MAX)),
     ],
     ids=str,
 )
 def test_an_answer_that_fits_no_option_is_malformed(kind: str, details: dict[str, Any]) -> None:
     poll = ask(log := StatementLog(), kind)
-    given = {"type": Kind(kind).traits.details_type, **details}
-    answer = log.write(BEN, {"type": "position", "root": poll.key, "details": given})
+    typed_details = {"type": Kind(kind).traits.details_type, **details}
+    answer = log.write(BEN, {"type": "position", "root": poll.key, "details": typed_details})
     messages = content.read_poll_messages(poll.key, log.statements)
     assert (messages.answers, messages.malformed) == ((), {content.mark_of(answer.key)})
 

@@ -55,7 +55,7 @@ def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio
     ben.call(api.ClosePoll(repetition, anyway=True))
     offered = text_of(ana.get(f"{circle_path(old)}/members/{segment_of(ben.id)}"))
     assert "that is final" in offered
-    assert not any(each in offered for each in ("Have no", "Hand over", "Remove from"))
+    assert not any(label in offered for label in ("Have no", "Hand over", "Remove from"))
     later = ask(cy, new, "proposal", title="Ladder")
 
     page = f"{circle_path(old)}/members/{segment_of(ben.id)}/removal"
@@ -65,7 +65,7 @@ def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio
     with refused("former deputy's circle"):
         ana.call(api.ClosePoll(proposal, anyway=True))
     assert circle(cy, "mill").id == old
-    assert [each.code for each in circle(cy, new).notes] == ["undone"]
+    assert [note.code for note in circle(cy, new).notes] == ["undone"]
     assert cy.run("circle", "list").stdout.count("Mill Lane") == 1
     for path in "/circles", "/":
         assert circle_path(new) not in cy.get(path).text
@@ -124,7 +124,7 @@ def test_a_replacement_in_an_undone_continuation_is_remembered() -> None:
         new_cy.call(api.Join(new))
         ben.call(api.Replace(new, new_cy.id, cy.id))
         ana.call(api.Leave("mill"))
-        assert [each.code for each in circle(ana, old).notes][:2] == ["undo", "undo-left"]
+        assert [note.code for note in circle(ana, old).notes][:2] == ["undo", "undo-left"]
         ana.call(api.RemoveForGood(old, [ben.id]))
         until(lambda: circle(new_cy, new).reverted_to == old)
         new_cy.call(api.Join(old))
@@ -144,8 +144,11 @@ def test_a_question_that_the_steward_closed_while_apart_is_not_closed_again(trio
         ana.call(api.ClosePoll(proposal, anyway=True))
         ana.call(api.NameDeputy(old, None))
     assert verdict(ben, proposal)[0] == "rejected"
-    assert [circle(each, old).is_continued for each in trio] == [False, True, True]
-    assert [poll(cy, each).is_in_old_circle for each in (proposal, repetition)] == [True, False]
+    assert [circle(peer, old).is_continued for peer in trio] == [False, True, True]
+    assert [poll(cy, question).is_in_old_circle for question in (proposal, repetition)] == [
+        True,
+        False,
+    ]
     assert cy.run("poll", "list").stdout.count("(old circle)") == 1
     assert circle(ana, new).role == "outsider"
     assert "closed-before" in notes(cy, repetition)
@@ -193,7 +196,7 @@ def test_whoever_is_removed_before_following_stays_out(trio: Trio) -> None:
         assert ben.call(api.Remove(new, [cy.id])).messages
     cy.call(api.Join(new))
     until(lambda: ana.id in circle(ben, new).members)
-    assert [each.feed for each in circle(ben, new).applicants] == [cy.id]
+    assert [applicant.feed for applicant in circle(ben, new).applicants] == [cy.id]
 
 
 def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -> None:
@@ -214,7 +217,7 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
     assert answer(cy, again(cy, dates), 0).messages
     shifts = again(cy, rota)
     assert [e.start_ms for e in poll(cy, shifts).options] == [
-        each.start_ms for each in poll(cy, rota).options
+        option.start_ms for option in poll(cy, rota).options
     ]
     assert "Before: Ana" in text_of(cy.get(poll_path(shifts))).replace("\u2068", "")
     assert answer(cy, shifts, 0).messages
@@ -227,6 +230,6 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
 def test_a_private_block_keeps_nobody_from_following(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy)
-    for one, other in (ben, cy), (cy, ben):
-        one.call("moderation.block", {"id": other.id, "private": True})
+    for blocker, other in (ben, cy), (cy, ben):
+        blocker.call("moderation.block", {"id": other.id, "private": True})
     assert cy.id in circle(ana, continued(ana, ben, old)).members

@@ -38,7 +38,7 @@ def test_what_was_previewed_is_signed_a_day_later(ana: RunningPeer, skip_days: S
     text, form = preview(ana, NEW, kind="date", options=typed, body="Bring boots")
     assert "in the morning" in text
     back = ana.post(NEW, {**form, "act": "edit"}).text
-    assert all(f"{each}</textarea>" in back for each in (typed, "Bring boots"))
+    assert all(f"{text}</textarea>" in back for text in (typed, "Bring boots"))
     assert ana.call(api.ListPolls()) == []
     expected = poll(ana, ask(ana, None, "date", typed, "in 21 days"))
 
@@ -48,8 +48,8 @@ def test_what_was_previewed_is_signed_a_day_later(ana: RunningPeer, skip_days: S
     assert "in 20 days</textarea>" in ana.post(path, {**form, "act": "edit"}).text
     skip_days(1)
     ana.post(path, {**form, "act": "change"})
-    (asked,) = (each for each in ana.call(api.ListPolls()) if each.id != expected.id)
-    assert (asked.options, asked.deadline_ms) == (expected.options, expected.deadline_ms)
+    (signed,) = (question for question in ana.call(api.ListPolls()) if question.id != expected.id)
+    assert (signed.options, signed.deadline_ms) == (expected.options, expected.deadline_ms)
 
 
 def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: SkipDays) -> None:
@@ -59,7 +59,7 @@ def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: 
     skip_days(8)
     assert "dates have changed" in ana.post(NEW, {**form, "act": "ask", "once": ""}).text
     (rota,) = ana.call(api.ListPolls())
-    assert [each.number for each in rota.options if each.start_ms] == [2] * 4
+    assert [option.number for option in rota.options if option.start_ms] == [2] * 4
 
 
 def test_the_form_reads_no_offset(ana: RunningPeer) -> None:
@@ -67,9 +67,9 @@ def test_the_form_reads_no_offset(ana: RunningPeer) -> None:
     _text, form = preview(ana, NEW, **typed)
     ana.post(NEW, {**form, "act": "ask"})
     ana.post(NEW, {**typed, "title": "Without a preview", "act": "ask"})
-    options = [each.options[0] for each in ana.call(api.ListPolls())]
-    assert [each.label for each in options] == ["2071-01-09T01:00:00.000Z"] * 2
-    assert all(each.end_ms for each in options)
+    options = [question.options[0] for question in ana.call(api.ListPolls())]
+    assert [option.label for option in options] == ["2071-01-09T01:00:00.000Z"] * 2
+    assert all(option.end_ms for option in options)
 
 
 def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
@@ -85,12 +85,12 @@ def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
 
 def test_my_shifts_go_into_a_calendar(ana: RunningPeer) -> None:
     slots = ["Bins 9.7.2071", "Bar 10.7.2071 3:30", "Gate 11.7.2071"]
-    asked = ana.call(api.Ask("sign-up", "Fair; big", options=slots, zone="Europe/Berlin"))
-    assert "15:30" in asked.notices[0]
-    path = f"{poll_path(asked.id)}/shifts.ics"
+    sign_up = ana.call(api.Ask("sign-up", "Fair; big", options=slots, zone="Europe/Berlin"))
+    assert "15:30" in sign_up.notices[0]
+    path = f"{poll_path(sign_up.id)}/shifts.ics"
     assert ana.get(path).status == 404
-    answer(ana, asked.id, 0, 1)
-    assert path in ana.get(poll_path(asked.id)).text
+    answer(ana, sign_up.id, 0, 1)
+    assert path in ana.get(poll_path(sign_up.id)).text
     text = ana.get(path).text
     assert re.findall(r"(?:DTSTART|DTEND|SUMMARY).*(?=\r)", text) == [
         "DTSTART;VALUE=DATE:20710709",
@@ -99,7 +99,7 @@ def test_my_shifts_go_into_a_calendar(ana: RunningPeer) -> None:
         "DTSTART:20710710T013000Z",
         r"SUMMARY:Fair\; big: Bar",
     ]
-    change = f"{poll_path(asked.id)}/change"
+    change = f"{poll_path(sign_up.id)}/change"
     _text, form = preview(ana, change, dates="• Tea, at 3:30, 8 Jul 2071, 2")
     assert form["exact-dates"] == "Tea, 2071-07-08 15:30 = 2"
     ana.post(change, {**form, "act": "change"})
@@ -124,7 +124,10 @@ def test_the_grid_marks_the_date_that_the_close_chooses(trio: list[RunningPeer])
     grid = grid_of(details, details.answers, ana.id, {"date-2": "yes"}, words_for("de"))
     assert [row.marks for row in grid.rows] == [["no", "maybe", "no"], ["yes", "maybe", "unseen"]]
     assert grid.own_marks == ["no", "maybe", "yes"]
-    assert [(each.start, each.end) for each in grid.columns[:2]] == [("", ""), ("10:00", "12:00")]
+    assert [(column.start, column.end) for column in grid.columns[:2]] == [
+        ("", ""),
+        ("10:00", "12:00"),
+    ]
     assert grid.best == (1,)
     report = replace(details.answers[0], report="unchecked", totals=[5, 0, 2, 1, 3, 0])
     abroad = replace(details, zone="Australia/Lord_Howe")

@@ -65,22 +65,22 @@ def test_a_range_is_read_as_a_date_and_as_a_shift(text: str) -> None:
 @pytest.mark.parametrize(
     ("text", "meant"),
     [
-        *((f"9 Jan {each}", "01-09 18:00-20:00") for each in ("6-8pm", "6pm-8", "12-2 New York")),
+        *((f"9 Jan {times}", "01-09 18:00-20:00") for times in ("6-8pm", "6pm-8", "12-2 New York")),
         ("9 Jan 11-1pm", "01-09 11:00-13:00"),
         ("9 Jan 9-5", "01-09 09:00-17:00"),
         ("9 Jan 2-4", "01-09 14:00-16:00"),
         *(
-            (f"9 Jan {each}", "01-09 22:00 - 2031-01-10 06:00")
-            for each in ("22:00-06:00", "22-6", "10-6am", "10pm to 10 Jan 6am", "22:00 - Fri 6:00")
+            (f"9 Jan {times}", "01-09 22:00 - 2031-01-10 06:00")
+            for times in ("22:00-06:00", "22-6", "10-6am", "10pm to 10 Jan 6am", "22:00 - Fri 6:00")
         ),
         ("9 Jan 20-24", "01-09 20:00 - 2031-01-10 00:00"),
         ("tomorrow 10-12", "01-02 10:00-12:00"),
         *(
-            (each, "01-10 00:00")
-            for each in ("9 Jan 18:00 New York", "2031-01-09T18:00-05:00", "9 Jan 18:00 -05:00")
+            (text, "01-10 00:00")
+            for text in ("9 Jan 18:00 New York", "2031-01-09T18:00-05:00", "9 Jan 18:00 -05:00")
         ),
         ("10 Jan 0:00", "01-10 00:00"),
-        *((each, "03-17 18:00") for each in ("Mar 17 - 18:00", "Mon 17-03-2031 18:00")),
+        *((text, "03-17 18:00") for text in ("Mar 17 - 18:00", "Mon 17-03-2031 18:00")),
         ("9 Jan 8 to midnight", "01-09 20:00 - 2031-01-10 00:00"),
         ("10 Jan", "01-10"),
         ("26 Oct 2:30 UTC+1", "10-26 01:30 UTC"),
@@ -102,7 +102,7 @@ def test_a_date_is_written_so_that_it_reads_back(text: str, meant: str) -> None:
         (["9 Jan 10-25"], "does not exist"),
         (["9 Jan 10:70-12"], "does not exist"),
         (["30 March 02:30-4"], "clocks skip"),
-        *(([each], "not a date") for each in ("Jan 10-12", "Mar 10-12", "10-12 Jan", "10-12")),
+        *(([text], "not a date") for text in ("Jan 10-12", "Mar 10-12", "10-12 Jan", "10-12")),
     ],
 )
 def test_doubtful_dates_are_refused(texts: list[str], cause: str) -> None:
@@ -204,8 +204,8 @@ def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
     ("text", "label"),
     [
         *(
-            (each, "Bar, 2031-01-25 10:00-12:00")
-            for each in (
+            (text, "Bar, 2031-01-25 10:00-12:00")
+            for text in (
                 "Bar 25 Jan 10-12",
                 "Bar: Sat 25 Jan 10-12",
                 "Bar (25 Jan 10-12)",
@@ -241,7 +241,7 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
 )
 def test_a_shift_is_chosen_by_the_text_that_created_it(slots: tuple[str, str]) -> None:
     poll = ask("sign-up", *slots)
-    assert [parse_choices(poll, [each], NOW_MS) for each in slots] == [(0,), (1,)]
+    assert [parse_choices(poll, [slot], NOW_MS) for slot in slots] == [(0,), (1,)]
     with pytest.raises(ApiError, match="several"):
         parse_choices(poll, ["Thursday"], NOW_MS)
 
@@ -307,14 +307,14 @@ def test_a_job_without_a_time_is_open_until_its_day_ends(day: str, zone: str, en
     poll = ask("sign-up", f"Bar {day}: 2", f"Door {day} 18:00", zone=zone)
     end_ms = ms(f"2031-{end}")
     assert poll.deadline_ms == end_ms - 60_000
-    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [{1}, {0, 1}]
-    assert [rota.ended(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
+    assert [rota.begun(poll, now_ms) for now_ms in (end_ms - 1, end_ms)] == [{1}, {0, 1}]
+    assert [rota.ended(poll, now_ms) for now_ms in (end_ms - 1, end_ms)] == [set(), {0}]
 
 
 def test_a_day_in_an_unknown_zone_has_24_hours() -> None:
     poll = replace(ask("sign-up", "Bar 2 Jan", zone="Tokyo"), zone="Atlantis")
     end_ms = ms("2031-01-02 15:00")
-    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
+    assert [rota.begun(poll, now_ms) for now_ms in (end_ms - 1, end_ms)] == [set(), {0}]
 
 
 def test_a_rota_keeps_a_typed_deadline() -> None:

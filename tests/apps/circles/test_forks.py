@@ -29,7 +29,7 @@ def run(peer: RunningPeer, action: Callable[[Any], Any]) -> Any:
 def problems(peer: RunningPeer) -> list[str]:
     health: Any = peer.call("lichen.health")
     assert health["status"] == "ok"
-    return [each["words"] for each in health.get("problems", ())]
+    return [problem["words"] for problem in health.get("problems", ())]
 
 
 def places(peer: RunningPeer) -> list[str]:
@@ -63,8 +63,8 @@ def test_both_sides_are_told_until_the_member_fetches_the_feed_again(
     trio: Trio, circle: MsgId
 ) -> None:
     ana, ben, cy = trio
-    assert all(NOT_ARRIVING in each and "then unblock" in each for each in places(cy))
-    assert all(NOT_REACHING in each for each in places(ana))
+    assert all(NOT_ARRIVING in text and "then unblock" in text for text in places(cy))
+    assert all(NOT_REACHING in text for text in places(ana))
     assert "no longer arrive: 1." in problems(cy)[0]
     assert "no longer get them: 1." in problems(ana)[0]
     assert api.Note("unreached", [cy.id]) in ana.call(api.GetCircle(circle)).notes
@@ -79,7 +79,7 @@ def test_both_sides_are_told_until_the_member_fetches_the_feed_again(
         pass
     until(lambda: not problems(ana))
     assert not problems(cy)
-    assert "split in two" not in str([places(each) for each in trio])
+    assert "split in two" not in str([places(peer) for peer in trio])
     key = ask(ana, circle, "proposal")
     assert answer(cy, key, "agree").messages
 

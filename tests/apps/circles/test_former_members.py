@@ -23,9 +23,9 @@ def test_the_removed_are_told_and_the_steward_withdraws_their_question(trio: Tri
     assert verdict(cy, pledge) == ("met", (0,))
     assert "Still signed up" in text_of(ben.get(f"{circle_path(circle)}/settings"))
     assert "Still signed up" in ana.run("circle", "remove", circle, ben.id).stderr
-    shown = text_of(cy.get(poll_path(pledge)))
-    assert "Counted, but no longer in the circle" in shown
-    assert "You are still in." in shown
+    page = text_of(cy.get(poll_path(pledge)))
+    assert "Counted, but no longer in the circle" in page
+    assert "You are still in." in page
     assert "Ana removed you from a circle" in text_of(ben.get("/activity"))
     for path in "/circles", circle_path(circle):
         assert text_of(ben.get(path)).count("The steward has removed you.") == 1
@@ -63,7 +63,7 @@ def test_a_removal_for_good_hides_no_question_that_a_member_has_answered(trio: T
         (listed,) = peer.call(api.ListPolls(circle=circle))
         assert (listed.title, listed.state, verdict(peer, key)) == ("Picnic", "checked", result)
         pages = "/", "/activity", poll_path(key), f"{circle_path(circle)}/minutes"
-        shown = " ".join(text_of(peer.get(path)) for path in pages)
-        assert "Picnic" in shown
-        assert "Rude" not in shown
-        assert "Discussion" not in shown
+        text = " ".join(text_of(peer.get(path)) for path in pages)
+        assert "Picnic" in text
+        assert "Rude" not in text
+        assert "Discussion" not in text

@@ -151,7 +151,7 @@ def test_a_method_keeps_its_reading(kind: str, typed: str, read: str, other: str
 
 
 def test_names_match_across_typography() -> None:
-    pairs = [("O'Neil", f"o{each}neil") for each in "\u2019\u2018\u02bc\u00b4`"]
+    pairs = [("O'Neil", f"o{apostrophe}neil") for apostrophe in "\u2019\u2018\u02bc\u00b4`"]
     for name, typed in [*pairs, ("Al-Amin", "Al\u2013Amin"), ("أحمد", "احمـد")]:
         assert parse_guest(typed, [name]) == name
         assert name_skeleton(typed) == name_skeleton(name)
@@ -161,5 +161,5 @@ def test_names_match_across_typography() -> None:
 
 def test_labels_are_shown_in_the_readers_language() -> None:
     text = "2027-13-40: Bar, 2027-07-09 10:00-12:00; 2027-07-10; 2027-0…"
-    shown = "2027-13-40: Bar, Fr., 9. Juli, 10:00 \N{EN DASH} 12:00; Sa., 10. Juli; …"
-    assert with_readable_dates(text, words_for("de")) == shown
+    expected = "2027-13-40: Bar, Fr., 9. Juli, 10:00 \N{EN DASH} 12:00; Sa., 10. Juli; …"
+    assert with_readable_dates(text, words_for("de")) == expected

@@ -56,7 +56,7 @@ STEPS = 45
 OF_CIRCLES = (CIRCLE, MEMBER, CLOSE)
 SEATS = [message_id("street"), message_id("other street")]
 OPTIONS = {"proposal": (), "choice": "abc", "date": DATES, "pledge": (1, 2, 4)}
-ENDS = [each.replace("T18", "T20") for each in DATES]
+ENDS = [start.replace("T18", "T20") for start in DATES]
 DIGESTS = ["of the original", "of an edit"]
 UNCOUNTED = {CIRCLE: ("replaces", "digest", "moved"), MEMBER: ("continues",)}
 """The fields that Lichen 0.3 ignores, by the type of their message."""
@@ -73,7 +73,7 @@ def result_of(tally: Tally) -> object:
 
 
 def count_of(tally: Tally) -> object:
-    counted = [each.statement.key for each in tally.count.answers]
+    counted = [answer.statement.key for answer in tally.count.answers]
     return tally.state, counted, tally.count.totals, tally.verdict
 
 
@@ -81,14 +81,16 @@ def released_count_of(tally: Tally) -> object:
     """Leave out the past shifts of former members, which Lichen 0.3 does not show."""
     if tally.poll.starts and tally.circle:
         members = tally.circle.members
-        return tally.state, [each for each in tally.count.answers if each.author in members]
+        return tally.state, [answer for answer in tally.count.answers if answer.author in members]
     return count_of(tally)
 
 
 def without_uncounted(statement: Statement) -> Statement:
     ignored = UNCOUNTED.get(statement.type, ())
-    kept = {name: value for name, value in statement.content.items() if name not in ignored}
-    return replace(statement, content=kept)
+    counted_fields = {
+        name: value for name, value in statement.content.items() if name not in ignored
+    }
+    return replace(statement, content=counted_fields)
 
 
 class Reader:
@@ -106,17 +108,17 @@ class Reader:
 
     def receive(self, statements: list[Statement]) -> None:
         self._new += statements
-        for each in statements:
-            self.clock[each.author] += 1
-            subjects = {*subjects_of(each)} if each.type in OF_CIRCLES else set()
-            for subject in subjects.union(content.subjects_of(each)):
-                self.filed[subject].append(each)
+        for statement in statements:
+            self.clock[statement.author] += 1
+            subjects = {*subjects_of(statement)} if statement.type in OF_CIRCLES else set()
+            for subject in subjects.union(content.subjects_of(statement)):
+                self.filed[subject].append(statement)
 
     def look(self) -> None:
         new, self._new, before = self._new, [], self.circle
-        changed = {each.content.get("root", each.key): None for each in new}
+        changed = {statement.content.get("root", statement.key): None for statement in new}
         polls = {key: content.read_poll_messages(key, self.filed[key]) for key in changed}
-        if any(each.type in OF_CIRCLES for each in new):
+        if any(statement.type in OF_CIRCLES for statement in new):
             self.circle = read_circle(self._key, self.filed[self._key])
             polls = {key: tally.messages for key, tally in self.tallies.items()} | polls
         if before is not None:
@@ -168,7 +170,7 @@ class History:
                 self.sides = {feed: rng.randrange(count) for feed in PEOPLE}
             reader = rng.choice(self.readers)
             near = [
-                each for each in self.readers if self.sides[each.feed] == self.sides[reader.feed]
+                other for other in self.readers if self.sides[other.feed] == self.sides[reader.feed]
             ]
             self.sync(reader, *rng.choices(near, k=2))
             if reader.circle is not None:
@@ -207,8 +209,8 @@ class History:
         elif tally and rng.random() < 0.9:
             self.answer(reader, tally.poll)
         else:
-            place = (self.circle, PEOPLE[0], reader.circle.last)
-            self.write(reader, encode_request(*place, is_joined=rng.random() < 0.7))
+            circle_args = (self.circle, PEOPLE[0], reader.circle.last)
+            self.write(reader, encode_request(*circle_args, is_joined=rng.random() < 0.7))
 
     def lies(self, reader: Reader, chance: float) -> bool:
         return reader.feed in self.liars and self.rng.random() < chance
@@ -224,7 +226,9 @@ class History:
         """Return the last entry of the minutes; for a liar, maybe an earlier or unknown one."""
         if not self.lies(reader, 0.3):
             return reader.circle.last
-        return self.rng.choice([*(each.statement.key for each in reader.circle.minutes), SEATS[0]])
+        return self.rng.choice(
+            [*(entry.statement.key for entry in reader.circle.minutes), SEATS[0]]
+        )
 
     def enter(self, reader: Reader) -> None:
         rng = self.rng
@@ -239,8 +243,8 @@ class History:
         self.record(reader, change)
 
     def record(self, reader: Reader, change: dict[str, Any]) -> None:
-        place = {"circle": self.circle, "after": self.after(reader)}
-        self.write(reader, {"type": "circle", **place, **change})
+        position = {"circle": self.circle, "after": self.after(reader)}
+        self.write(reader, {"type": "circle", **position, **change})
 
     def seats(self) -> dict[FeedId, MsgId | None]:
         return {feed: self.rng.choice([*SEATS, None]) for feed in self.rng.sample(PEOPLE, 4)}
@@ -271,14 +275,18 @@ class History:
         after = self.after(reader) if poll.circle else None
         close = content.encode_close(poll, after, count.answers, count.totals)
         if self.lies(reader, 0.7):
-            given = [each.key for each in reader.filed[poll.key] if each.type == content.POSITION]
-            extra = content.mark_of(rng.choice([*given, message_id("unknown")]))
+            answer_keys = [
+                statement.key
+                for statement in reader.filed[poll.key]
+                if statement.type == content.POSITION
+            ]
+            extra = content.mark_of(rng.choice([*answer_keys, message_id("unknown")]))
             rest = count.answers[1:]
             close |= rng.choice([
                 {"totals": [rng.randrange(3) for _ in count.totals]},
                 {"totals": None},
                 {"counted": close["counted"] + extra},
-                {"counted": "".join(map(content.mark_of, given[-3:]))},
+                {"counted": "".join(map(content.mark_of, answer_keys[-3:]))},
                 content.encode_close(poll, after, rest, rules.add_up(poll, rest)),
             ])  # fmt: skip
         statement = self.write(reader, close)
@@ -296,7 +304,7 @@ class History:
             if tally.close and tally.close.statement.key in self.honest_closes:
                 assert tally.state == CHECKED, "an honest close did not hold"
             self.seen.update(self._facts(tally))
-        self.seen["hand-overs"] += len({each.state.steward for each in first.circle.minutes}) - 1
+        self.seen["hand-overs"] += len({entry.state.steward for entry in first.circle.minutes}) - 1
 
     def _facts(self, tally: Tally) -> Iterator[str]:
         yield f"questions {tally.state} {tally.problem}".strip()
@@ -306,7 +314,7 @@ class History:
                 yield "verdicts that uncounted answers would change"
             if len(tally.messages.closes) > 1:
                 yield "verdicts with further closes"
-            if any(each.vote.report for each in tally.count.answers):
+            if any(answer.vote.report for answer in tally.count.answers):
                 yield "verdicts with reports"
 
 
@@ -330,7 +338,7 @@ class VersionReader(Reader):
         return self.held
 
     def look(self) -> None:
-        counted = {each.key: each for each in self.counted()}
+        counted = {statement.key: statement for statement in self.counted()}
         before = self.circle
         if counted == self._counted:
             return
@@ -338,12 +346,12 @@ class VersionReader(Reader):
         self.circle = read_circle(self._key, self._about(self._key))
         assert entries(self.circle)[: len(entries(before))] == entries(before), "minutes changed"
         read = cache(lambda key: content.read_poll_messages(key, self._about(key)))
-        found: dict[MsgId, Tally | None] = {}
-        for key, each in counted.items():
-            if each.type == content.POLL and key not in found and read(key):
-                found |= versions.tallies(read(key), self.circle, read)
-        self.tallies = {each.poll.key: each for each in found.values() if each}
-        self.hidden = {key for key, each in found.items() if each is None}
+        tallies: dict[MsgId, Tally | None] = {}
+        for key, statement in counted.items():
+            if statement.type == content.POLL and key not in tallies and read(key):
+                tallies |= versions.tallies(read(key), self.circle, read)
+        self.tallies = {tally.poll.key: tally for tally in tallies.values() if tally}
+        self.hidden = {key for key, tally in tallies.items() if tally is None}
         self._compare_closed()
 
     def _compare_closed(self) -> None:
@@ -353,11 +361,13 @@ class VersionReader(Reader):
             else:
                 assert key in self._counted, "a result disappeared"
                 assert self._counted[key].is_silenced, "a result disappeared"
-        self._closed |= {key: each for key, each in self.tallies.items() if each.state != OPEN}
+        self._closed |= {key: tally for key, tally in self.tallies.items() if tally.state != OPEN}
 
     def _about(self, subject: MsgId) -> list[Statement]:
         return [
-            self._counted[each.key] for each in self.filed[subject] if each.key in self._counted
+            self._counted[statement.key]
+            for statement in self.filed[subject]
+            if statement.key in self._counted
         ]
 
 
@@ -378,11 +388,13 @@ class ChangingHistory(History):
             self.answer(reader, self.rng.choice(still_open).poll)
             reader.look()
             polls = [*reader.tallies.values()]
-        own = [each for each in polls if each.state == OPEN and self.is_in_charge(reader, each)]
+        own = [tally for tally in polls if tally.state == OPEN and self.is_in_charge(reader, tally)]
         own = polls if self.lies(reader, 0.3) else own
         is_steward = reader.circle.steward == reader.feed
         members = reader.circle.members
-        orphans = [each for each in polls if not (each.poll.asker in members or each.is_stranded)]
+        orphans = [
+            tally for tally in polls if not (tally.poll.asker in members or tally.is_stranded)
+        ]
         if is_steward and self.rng.random() < 0.3:
             self.enter(reader)
         elif is_steward and orphans and self.rng.random() < 0.3:
@@ -403,7 +415,7 @@ class ChangingHistory(History):
         count = len(self.log.statements)
         coming = message_id(count + self.rng.randrange(2))
         earlier = message_id(self.rng.randrange(count))
-        return self.rng.choice([coming, earlier, *(each.key for each in self.polls)])
+        return self.rng.choice([coming, earlier, *(poll.key for poll in self.polls)])
 
     def write(self, reader: Reader, members: dict[str, Any]) -> Statement:
         if members["type"] == content.POSITION:
@@ -420,7 +432,7 @@ class ChangingHistory(History):
             *(self.replacement(reader) for _ in range(2)),
             self.seat_move(reader),
             {"deputy": rng.choice([*PEOPLE, None])},
-            *({"remove": [each.asker]} for each in rng.choices(self.polls, k=3)),
+            *({"remove": [poll.asker]} for poll in rng.choices(self.polls, k=3)),
             {"remove": [reader.feed], "steward": rng.choice(PEOPLE[:4])},
         ])  # fmt: skip
         if reader.circle.replaced and rng.random() < 0.4:
@@ -470,10 +482,15 @@ class ChangingHistory(History):
             starts = [content.encode_time(START_MS + days * DAY_MS) for days in (2, 5, 7)]
             starts = rng.choices(starts, k=rng.randint(2, 4)) if self.lies(reader, 0.5) else starts
             details |= {"needed": [1, 2, 1], "starts": starts, "ends": ENDS}
-        asked = {"type": content.POLL, "title": "Well?", "details": details, "circle": self.circle}
-        asked |= {"closesAt": content.encode_time(DEADLINE_MS)}
-        asked |= {"count": rng.choice([None, None, None, "people"])}
-        self.polls.append(content.parse_poll(self.write(reader, asked)))
+        poll_content = {
+            "type": content.POLL,
+            "title": "Well?",
+            "details": details,
+            "circle": self.circle,
+        }
+        poll_content |= {"closesAt": content.encode_time(DEADLINE_MS)}
+        poll_content |= {"count": rng.choice([None, None, None, "people"])}
+        self.polls.append(content.parse_poll(self.write(reader, poll_content)))
 
     def dates(self, reader: Reader) -> dict[str, Any]:
         """Return some dates with their ends. Those of a liar repeat, or end before they begin."""
@@ -540,10 +557,10 @@ class ChangingHistory(History):
 
     def check_replacements(self, circle: Circle) -> None:
         """Only the steward says whose key was replaced, and no key leads back to itself."""
-        entries = [each.statement.content for each in circle.minutes]
-        said = {pair for each in entries for pair in each.get("replaces", {}).items()}
+        entries = [entry.statement.content for entry in circle.minutes]
+        replacements = {pair for entry in entries for pair in entry.get("replaces", {}).items()}
         for old, new in circle.replaced.items():
-            assert (new, old) in said, "a stranger"
+            assert (new, old) in replacements, "a stranger"
             assert old not in circle.members, "a member has two keys"
             last = old
             for _ in PEOPLE:
@@ -562,9 +579,9 @@ class ChangingHistory(History):
 
     def check_pin(self, circle: Circle) -> None:
         """Whatever digests others write, only the one with which it was pinned approves an edit."""
-        entries = [each.statement.content for each in circle.minutes]
-        approved = [each.get("digest") for each in entries if each.get("pin")][-1:]
-        stewards = {each.state.steward for each in circle.minutes}
+        entries = [entry.statement.content for entry in circle.minutes]
+        approved = [entry.get("digest") for entry in entries if entry.get("pin")][-1:]
+        stewards = {entry.state.steward for entry in circle.minutes}
         for author, digest in product({*PEOPLE} - stewards, DIGESTS if circle.pin else ()):
             post = SimpleNamespace(digest=digest, edit=SimpleNamespace(author=author, sequence=1))
             assert notices._is_approved(circle, post) == (digest in approved), "a wrong notice"
@@ -578,30 +595,36 @@ class ChangingHistory(History):
         other.look()
         for name in ("steward", "members", "seats", "deputy", "pin"):
             assert getattr(other.circle, name) == getattr(reader.circle, name), "a field counts"
-        ours = {key: released_count_of(each) for key, each in reader.tallies.items()}
-        theirs = {key: released_count_of(each) for key, each in other.tallies.items()}
-        assert ours == theirs, "a field counts"
+        with_fields = {key: released_count_of(tally) for key, tally in reader.tallies.items()}
+        without_fields = {key: released_count_of(tally) for key, tally in other.tallies.items()}
+        assert with_fields == without_fields, "a field counts"
 
     def check_writers(self, tally: Tally, circle: Circle) -> None:
         """Nobody but its asker and the stewards can change a poll, or take it away."""
         first, *later = tally.versions.values()
-        stewards = {each.state.steward for each in circle.minutes}
+        stewards = {entry.state.steward for entry in circle.minutes}
         changes = [tally.extension, tally.correction and tally.correction.statement]
-        changes += [each.statement for each in later]
-        assert {each.author for each in changes if each} <= {first.asker, *stewards}, "a stranger"
-        states = [each.state for each in circle.minutes]
-        since_admission = dropwhile(lambda each: tally.poll.asker not in each.members, states)
-        heirs = {each.steward for each in since_admission if tally.poll.asker not in each.members}
+        changes += [version.statement for version in later]
+        assert {change.author for change in changes if change} <= {first.asker, *stewards}, (
+            "a stranger"
+        )
+        states = [entry.state for entry in circle.minutes]
+        since_admission = dropwhile(lambda state: tally.poll.asker not in state.members, states)
+        heirs = {
+            state.steward for state in since_admission if tally.poll.asker not in state.members
+        }
         writers = {tally.poll.asker, *heirs}
         assert not tally.withdrawal or tally.withdrawal.author in writers, "a stranger"
         if tally.poll.statement.is_silenced:
             own = (e.statement for e in tally.messages.answers)
             heard = (e for e in own if e.content["root"] == tally.poll.key and not e.is_silenced)
-            assert {each.author for each in heard} - {tally.poll.asker}, "a silenced question"
+            assert {statement.author for statement in heard} - {tally.poll.asker}, (
+                "a silenced question"
+            )
 
     def check_without_changes(self, tally: Tally) -> None:
         """A reader who ignores all changes, as Lichen 0.2 does, is behind at worst."""
-        known = [each for each in self.released() if each.type != content.OMIT]
+        known = [statement for statement in self.released() if statement.type != content.OMIT]
         if messages := content.read_poll_messages(tally.poll.key, known):
             plain = rules.tally(messages, read_circle(self.circle, known))
             if plain.state == CHECKED:
@@ -627,9 +650,11 @@ class ChangingHistory(History):
             "rotas": tally.poll.starts and tally.count.answers,
             "verdicts after a correction": any(corrections.earlier_text(tally, e) for e in counted),
             "verdicts with carried answers": any(
-                each.statement.content["root"] != tally.poll.key for each in counted
+                answer.statement.content["root"] != tally.poll.key for answer in counted
             ),
-            "verdicts with silenced answers": any(each.statement.is_silenced for each in counted),
+            "verdicts with silenced answers": any(
+                answer.statement.is_silenced for answer in counted
+            ),
         }
         yield from filter(facts.get, facts)
 
@@ -646,12 +671,12 @@ class KeyReader(VersionReader):
         opened = [e for e in self.held if e.readers == GROUP and self._key_of[e.key] in self.keys]
         records = [Record(Statement(message_id("group"), PEOPLE[0], 1, {"type": INIT}, GROUP))]
         records += [
-            Record(replace(each, content=reduced), self._key_of[each.key])
-            for each in opened
-            if (reduced := group_access.record_content(each.content, GROUP))
+            Record(replace(statement, content=reduced), self._key_of[statement.key])
+            for statement in opened
+            if (reduced := group_access.record_content(statement.content, GROUP))
         ]
         self.access = group_access.read_access(records)
-        others = [each for each in self.held if each.readers != GROUP]
+        others = [statement for statement in self.held if statement.readers != GROUP]
         return [*others, *filter(None, map(self._as_counted, opened))]
 
     def visibility(self, message: Statement) -> Visibility:
@@ -745,21 +770,29 @@ class KeyedHistory(ChangingHistory):
             reader.look()
         super().check_the_end()
         first = self.readers[0]
-        assert all(each.access == first.access for each in self.readers), "readers differ"
+        assert all(reader.access == first.access for reader in self.readers), "readers differ"
         self.check_silenced_questions(first)
         self.check_nobody_is_locked_out(first)
         self.seen["changes of the key"] += len(first.access.keys)
-        self.seen.update(f"messages {first.visibility(each).name.lower()}" for each in first.held)
+        self.seen.update(
+            f"messages {first.visibility(statement).name.lower()}" for statement in first.held
+        )
 
     def check_silenced_questions(self, reader: KeyReader) -> None:
         """A silenced question stays if a member has answered it, and never by its asker's doing."""
         circle = reader.circle
         counted = reader.counted()
-        for poll in (each for each in counted if each.type == content.POLL and each.is_silenced):
+        for poll in (
+            statement
+            for statement in counted
+            if statement.type == content.POLL and statement.is_silenced
+        ):
             messages = content.read_poll_messages(poll.key, counted)
             if messages is None or messages.poll.circle != circle.id:
                 continue
-            voters = {each.author for each in messages.answers if not each.statement.is_silenced}
+            voters = {
+                answer.author for answer in messages.answers if not answer.statement.is_silenced
+            }
             voters.discard(poll.author)
             if voters.intersection(circle.remaining()):
                 assert poll.key not in reader.hidden, "an answered question is hidden"
@@ -770,8 +803,10 @@ class KeyedHistory(ChangingHistory):
 
     def check_nobody_is_locked_out(self, reader: KeyReader) -> None:
         """An honest member whom no steward has removed for good is in the group, and is heard."""
-        entries = [each.statement.content for each in reader.circle.minutes]
-        removed = {feed for each in entries if "until" in each for feed in each.get("remove", ())}
+        entries = [entry.statement.content for entry in reader.circle.minutes]
+        removed = {
+            feed for entry in entries if "until" in entry for feed in entry.get("remove", ())
+        }
         for feed in {*reader.circle.members} - removed - {*self.liars}:
             post = self.write(self.readers[PEOPLE.index(feed)], {"type": "post"})
             visibilities = {*map(reader.visibility, self.log.feeds[post.author])}
@@ -785,7 +820,7 @@ class KeyedHistory(ChangingHistory):
         and entries that a liar writes under the first key after a switch, which later ones ignore.
         """
         reader = self.readers[0]
-        first = [each for each in reader.held if self.key_of[each.key] == FIRST_KEY]
+        first = [statement for statement in reader.held if self.key_of[statement.key] == FIRST_KEY]
         valid = [
             e for e in first if e.readers != GROUP or reader.visibility(e) is not Visibility.VOID
         ]
@@ -793,7 +828,7 @@ class KeyedHistory(ChangingHistory):
 
 
 def entries(circle: Circle | None) -> list[MsgId]:
-    return [each.statement.key for each in circle.minutes] if circle else []
+    return [entry.statement.key for entry in circle.minutes] if circle else []
 
 
 def run_histories(seeds: range, kind: type[History] = History) -> Counter[str]:
@@ -856,7 +891,7 @@ def cut_off_by_timestamp(messages: PollMessages, electorate: Any, _close: Close)
 
 
 def anybody_closes(messages: PollMessages, _circle: Circle | None) -> Close | None:
-    return min(messages.closes, key=lambda each: each.statement.claimed_ms, default=None)
+    return min(messages.closes, key=lambda close: close.statement.claimed_ms, default=None)
 
 
 def last_close_counts(
@@ -864,13 +899,15 @@ def last_close_counts(
 ) -> Any:
     if (first := real(messages, circle)) is None:
         return None
-    return [each for each in messages.closes if each.statement.author == first.statement.author][-1]
+    return [close for close in messages.closes if close.statement.author == first.statement.author][
+        -1
+    ]
 
 
 def todays_members_vote(
     messages: PollMessages, circle: Circle | None, real: Any = rules.tally
 ) -> Tally:
-    minutes = circle and (*(replace(each, state=circle) for each in circle.minutes),)
+    minutes = circle and (*(replace(entry, state=circle) for entry in circle.minutes),)
     return real(messages, circle and replace(circle, minutes=minutes))
 
 
@@ -892,7 +929,9 @@ def test_a_wrong_rule_is_caught(
 
 
 def anybody_excludes(_circle: Circle, statements: list[Statement]) -> frozenset[FeedId]:
-    return frozenset(feed for each in statements for feed in each.content.get("people", ()))
+    return frozenset(
+        feed for statement in statements for feed in statement.content.get("people", ())
+    )
 
 
 def silence_hides_all(_statement: Statement) -> None:
@@ -904,11 +943,11 @@ def anybody_replaces(new: Poll, old: PollMessages, _circle: Circle | None) -> bo
 
 
 def all_replacements_hold(changes: list[Any]) -> dict[FeedId, FeedId]:
-    return {old: new for each in changes for old, new in circles.replaced_by(each).items()}
+    return {old: new for change in changes for old, new in circles.replaced_by(change).items()}
 
 
 def any_steward_withdraws(circle: Circle | None, _asker: FeedId) -> set[FeedId]:
-    return {each.state.steward for each in circle.minutes} if circle else set()
+    return {entry.state.steward for entry in circle.minutes} if circle else set()
 
 
 @pytest.mark.campaign

@@ -27,7 +27,7 @@ def unchecked_lines(source: str) -> Iterator[int]:
         match node:
             case ast.Match(subject, cases):
                 if ast.unparse(cases[-1].body[0]) == f"assert_never({ast.unparse(subject)})":
-                    checked.update(each for case in cases for each in ast.walk(case.pattern))
+                    checked.update(part for case in cases for part in ast.walk(case.pattern))
             case ast.Attribute(ast.Name("Kind") | ast.Attribute(attr="Kind")):
                 if node not in checked:
                     yield node.lineno
@@ -89,7 +89,9 @@ def test_any_other_type_of_details_is_no_kind(named: JsonValue) -> None:
 def test_the_codes_are_those_that_have_a_sentence() -> None:
     assert {*get_args(codes.Refusal)} == wording.CANNOT_ANSWER.keys()
     notes = (codes.CloseProblem, codes.PollNote, codes.CircleNote)
-    assert {code for each in notes for code in get_args(each)} == wording._notes("", 1).keys()
+    assert {code for code_type in notes for code in get_args(code_type)} == wording._notes(
+        "", 1
+    ).keys()
     assert all(wording.caution(api.Note(code)) for code in get_args(codes.Caution))
 
 

@@ -135,12 +135,12 @@ def test_moving_away_names_what_an_earlier_key_has_left(street: Street, history:
         expected.append("Bins")
     name = "Ana" if street.steward is street.ana else "Ben"
     expected += [f"The steward, {name}", "can hide these messages"]
-    assert [words for words in expected if words not in page] == []
+    assert [phrase for phrase in expected if phrase not in page] == []
 
     # The steward can do what the advice says.
     (post,) = street.new.call(api.PreviewLeave(street.circle)).earlier_posts
     warnings = street.new.run("circle", "leave", street.circle).stderr
-    assert [words for words in expected if words not in warnings] == []
+    assert [phrase for phrase in expected if phrase not in warnings] == []
     street.steward.call(api.Hide(street.circle, post.message, True))
     assert street.new.call(api.PreviewLeave(street.circle)).earlier_posts == []
 
@@ -235,14 +235,14 @@ def test_a_pledge_is_not_reached_by_a_key_that_is_gone(street: Street) -> None:
         assert not poll(street.ben, bench).is_reached
 
 
-def assert_told(street: Street, words: str, in_activity: str) -> None:
+def assert_told(street: Street, warning: str, in_activity: str) -> None:
     """Check what Bea's old key reads about each circle of the street."""
     bea = street.bea
     for circle in {street.first, street.circle}:
         page = text_of(bea.get(circle_path(circle)))
-        assert page.count(words) == 1
+        assert page.count(warning) == 1
         assert "not admitted" not in page
-        assert words in bea.run("circle", "show", circle).stdout
+        assert warning in bea.run("circle", "show", circle).stdout
         assert "Not admitted" not in bea.get(f"{circle_path(circle)}/minutes.csv").text
     assert text_of(bea.get("/activity")).count(in_activity) == 1
     assert bea.call(api.GetCircle(street.first)).invited == []

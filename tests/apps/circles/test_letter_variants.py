@@ -24,7 +24,7 @@ def test_people_offers_and_posts_are_found_by_variants() -> None:
         people = f"{circle_path(street)}/people"
         until(lambda: "٢٥" in ana.get(people).text and ana.call(FollowsByName(NAME)))
         for typed in TYPED:
-            assert [found.id for found in ana.call(FollowsByName(typed))] == [other.id]
+            assert [person.id for person in ana.call(FollowsByName(typed))] == [other.id]
             assert other.id in ana.post("/suggest", {"typed": f"@{typed}"}).text
             page = ana.get(f"{people}?q={typed}+25").text
             assert len(re.findall(r'data-words="[^"]*">', page)) == 1

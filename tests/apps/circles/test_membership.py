@@ -18,7 +18,7 @@ def members(peer: RunningPeer, key: str) -> list[str]:
 def test_a_circle_from_its_founding_to_a_new_steward(trio: Trio) -> None:
     ana, ben, cy = trio
     key = ana.call(api.Create("  Mill   Lane ")).id
-    assert [(each.name, each.role) for each in ben.call(api.ListCircles(others=True))] == [
+    assert [(listed.name, listed.role) for listed in ben.call(api.ListCircles(others=True))] == [
         ("Mill Lane", "outsider")
     ]
     with refused("has not asked"):
@@ -42,7 +42,7 @@ def test_a_circle_from_its_founding_to_a_new_steward(trio: Trio) -> None:
     ana.call(api.Leave(key))
     until(lambda: members(cy, key) == [ben.id, cy.id])
     ana.call(api.Join(key))
-    assert [each.feed for each in ben.call(api.GetCircle(key)).applicants] == [ana.id]
+    assert [applicant.feed for applicant in ben.call(api.GetCircle(key)).applicants] == [ana.id]
     assert [row.event for row in cy.call(api.Minutes(key))] == [
         "founded",
         "name",
@@ -63,7 +63,7 @@ def test_being_listed_is_not_joining(trio: Trio) -> None:
     with refused("Only members"):
         answer(ben, question, "agree")
     ben.call(api.Join(key))
-    assert [each.duty for each in ben.call(api.ListPolls())] == ["answer"]
+    assert [question.duty for question in ben.call(api.ListPolls())] == ["answer"]
 
 
 def test_a_full_circle_refuses_early(trio: Trio) -> None:

@@ -62,13 +62,13 @@ def scene() -> Iterator[Scene]:
 
 def signed_by(peer: RunningPeer) -> str:
     run = peer._service.store.log.run(peer.id, 1, 999, 1 << 20)
-    return b"".join(each.data for each in run).decode()
+    return b"".join(message.data for message in run).decode()
 
 
 def fields_of(question: Response) -> dict[str, str]:
     form = question.text.partition('id="consent"')[2].partition("</form>")[0]
-    found = re.findall(r'type="hidden" name="([^"]+)" value="([^"]*)"', form)
-    return {html.unescape(name): html.unescape(value) for name, value in found}
+    fields = re.findall(r'type="hidden" name="([^"]+)" value="([^"]*)"', form)
+    return {html.unescape(name): html.unescape(value) for name, value in fields}
 
 
 def main_of(page: Response) -> str:
@@ -149,8 +149,8 @@ def test_only_a_circles_link_takes_a_name_from_it_and_shows_that(
     monkeypatch.setattr(links, "meeting_places", on_a_wifi)
     assert "Okafor" not in main_of(scene.ben.get("/network/invite"))
     of_circle = scene.ben.get(f"/network/invite?circle={segment_of(scene.street)}")
-    shown, _, folded = main_of(of_circle).partition("<details")
-    assert 'value="Ben Okafor"' in shown
+    visible, _, folded = main_of(of_circle).partition("<details")
+    assert 'value="Ben Okafor"' in visible
     assert "Okafor" not in folded
     assert 'value="moth"' in main_of(scene.maria.get("/network/invite")).partition("<details")[2]
 
@@ -170,22 +170,24 @@ def test_the_minutes_as_a_file_have_the_names_in_the_circle(scene: Scene) -> Non
 def test_lists_and_commands_name_her_as_the_readers_of_each_thing_know_her(scene: Scene) -> None:
     ben, maria, _outsider, street, group = scene
     keys: dict[str, Any] = {}
-    for name, place in (("private", {"circle": street}), ("public", {})):
-        gathering = {"title": f"Picnic {name}", "start": "2131-06-01T12:00", **place}
+    for name, audience in (("private", {"circle": street}), ("public", {})):
+        gathering = {"title": f"Picnic {name}", "start": "2131-06-01T12:00", **audience}
         keys[name] = maria.call("gatherings.create", gathering)
-        maria.call("market.add", {**OFFER, "title": f"Picnic {name}", **place})
+        maria.call("market.add", {**OFFER, "title": f"Picnic {name}", **audience})
     until(lambda: "unbox=" in ben.get(f"{circle_path(street)}/people").text)
     rows = {"/gatherings": "<li", "/market": "<article", "/search?q=picnic&wait": "<li"}
     for path, start in rows.items():
-        found = main_of(ben.get(path)).split(start)
+        all_rows = main_of(ben.get(path)).split(start)
         for name, meant, other in ("private", NAME, "moth"), ("public", "moth", NAME):
-            its = [each for each in found if f"Picnic {name}" in re.sub("<[^>]+>", "", each)]
-            assert its, (path, name)
-            assert all(meant in each and other not in each for each in its), (path, name)
+            picnic_rows = [
+                row for row in all_rows if f"Picnic {name}" in re.sub("<[^>]+>", "", row)
+            ]
+            assert picnic_rows, (path, name)
+            assert all(meant in row and other not in row for row in picnic_rows), (path, name)
             has_photo = name == "private" and path != "/gatherings"
-            assert all(("unbox=" in each) == has_photo for each in its), (path, name)
+            assert all(("unbox=" in row) == has_photo for row in picnic_rows), (path, name)
     post: Any = maria.call("groups.write", {"group": group, "text": "Bins"})
-    for words in (
+    for args in (
         ("circle", "show", street),
         ("circle", "minutes", street),
         ("poll", "show", ask(maria, street, "proposal")),
@@ -195,9 +197,9 @@ def test_lists_and_commands_name_her_as_the_readers_of_each_thing_know_her(scene
         ("market", "nearby", "--circle", street),
         ("activity", "--kind", "update"),
     ):
-        printed = ben.run(*words).stdout
-        assert f"{NAME} (@" in printed, words
-        assert "moth (@" not in printed, words
+        printed = ben.run(*args).stdout
+        assert f"{NAME} (@" in printed, args
+        assert "moth (@" not in printed, args
     assert NAME not in ben.run("gathering", "show", keys["public"]["id"]).stdout
 
 
@@ -213,8 +215,8 @@ def test_after_a_move_only_private_things_have_her_name_and_number() -> None:
         new.call(api.Join(street))
         until(lambda: new.id in ben.call(api.GetCircle(street)).members)
         new.call(api.SetProfile(street, NAME, place="14"))
-        for each in old, new:
-            each.publish({"type": "post", "text": "Hi", "mentions": [{"link": ben.id}]})
+        for peer in old, new:
+            peer.publish({"type": "post", "text": "Hi", "mentions": [{"link": ben.id}]})
 
         banner = rf"{NAME}[^.]*(\. ?14[^.]*)? has moved to a new identity"
         assert re.search(banner, text_of(ben.get(circle_path(street))))
@@ -233,10 +235,10 @@ def test_a_public_token_gets_no_name_from_a_circle(scene: Scene, given: bool) ->
     assert ben.call(request) == {maria.id: NAME}
     script = PublicScriptPeer(ben._service, SOCIAL)
     try:
-        told = ben._network.step(lambda: get_names(script, request))
+        names = ben._network.step(lambda: get_names(script, request))
     except ApiError:
-        told = {}
-    assert NAME not in told.values()
+        names = {}
+    assert NAME not in names.values()
 
 
 def test_commands_keep_the_names_for_somebody_who_was_removed() -> None:
@@ -244,11 +246,11 @@ def test_commands_keep_the_names_for_somebody_who_was_removed() -> None:
         ben, maria, _outsider, street, group = settle(*people)
         poll = ask(ben, street, "proposal")
         ben.call("private.write", {"people": [maria.id], "text": "Hello"})
-        for words in (("private",), ("private", ben.id)):
-            assert "Ben Okafor" in maria.run(*words).stdout, words
+        for args in (("private",), ("private", ben.id)):
+            assert "Ben Okafor" in maria.run(*args).stdout, args
         ben.call("circles.removeForGood", {"circle": street, "people": [maria.id]})
         until(lambda: "removed you for good" in maria.run("activity").stdout)
-        for words in (("group", "show", group), ("poll", "show", poll), ("activity",)):
-            shown = maria.run(*words).stdout
-            assert "Ben Okafor" in shown, words
-        assert re.search("Ben Okafor.* removed you for good", shown)
+        for args in (("group", "show", group), ("poll", "show", poll), ("activity",)):
+            output = maria.run(*args).stdout
+            assert "Ben Okafor" in output, args
+        assert re.search("Ben Okafor.* removed you for good", output)

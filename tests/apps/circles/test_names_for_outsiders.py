@@ -45,7 +45,9 @@ def scene() -> Iterator[Scene]:
                 )
             vera.call("groups.create", {"name": "Chess", "people": [ben.id, cleo.id, jo.id]})
             groups = vera._service.peer_for("").groups.all()
-            paths = {jo.id in each.members: f"/groups/{segment_of(each.root)}" for each in groups}
+            paths = {
+                jo.id in group.members: f"/groups/{segment_of(group.root)}" for group in groups
+            }
             chats = {
                 "jo": conversation(jo),
                 "all": conversation(ben, cleo, jo),
@@ -57,14 +59,14 @@ def scene() -> Iterator[Scene]:
 
 
 def conversation(*people: RunningPeer) -> str:
-    return "/private/" + ".".join(segment_of(each.id) for each in people)
+    return "/private/" + ".".join(segment_of(person.id) for person in people)
 
 
 def completed(scene: Scene, chat: str, typed: str) -> str:
     """Return what completion may insert. The page shows no outsider."""
     form = {"typed": typed, "chat": scene.chats[chat], "present": segment_of(scene.ben.id)}
-    (found,) = json.loads(scene.vera.post("/suggest", form).text)
-    return f"{found['text']} {found['plain']}"
+    (suggestion,) = json.loads(scene.vera.post("/suggest", form).text)
+    return f"{suggestion['text']} {suggestion['plain']}"
 
 
 def sent(scene: Scene, chat: str, text: str) -> str:
@@ -116,9 +118,9 @@ def test_a_plain_friend_link_has_no_name_from_the_street(
 def test_a_fellow_member_is_shown_a_move(scene: Scene) -> None:
     scene.cleo.call("social.unfollow", scene.ben.id)
     scene.jo.publish(encode_move(scene.ben._service.keyring.identity, scene.jo.id))
-    assert [each.old for each in scene.cleo.call(ListMoves())] == [scene.ben.id]
+    assert [move.old for move in scene.cleo.call(ListMoves())] == [scene.ben.id]
     items = scene.cleo.call("activity.list", {"kind": "update"})["items"]
-    assert scene.jo.id in [each["author"] for each in items]
+    assert scene.jo.id in [entry["author"] for entry in items]
 
 
 def test_an_invited_reader_of_a_circle_is_no_outsider(monkeypatch: pytest.MonkeyPatch) -> None:

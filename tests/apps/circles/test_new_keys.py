@@ -33,7 +33,7 @@ def replace(steward: RunningPeer, key: str, new: RunningPeer, old: RunningPeer) 
 
 
 def totals(peer: RunningPeer, key: str) -> list[int]:
-    return [each.total for each in poll(peer, key).options]
+    return [option.total for option in poll(peer, key).options]
 
 
 def test_old_messages_appear_under_the_new_key_within_the_circle(trio: Trio) -> None:
@@ -42,13 +42,13 @@ def test_old_messages_appear_under_the_new_key_within_the_circle(trio: Trio) -> 
     circle = found_circle(ana, old, new, is_private=True)
     group = circle_of(ana, circle).group
     old.publish({"type": "post", "text": "Hello", "recps": [group]})
-    asked = ask(old, circle, "proposal")
+    proposal = ask(old, circle, "proposal")
     chat = re.findall(r'href="(/groups/[^"#?]+)', ana.get(circle_path(circle)).text)[0]
     short_id = '<span class="hint">@'
     assert short_id in ana.get(chat).text
 
     replace(ana, circle, new, old)
-    for path in chat, poll_path(asked):
+    for path in chat, poll_path(proposal):
         page = ana.get(path).text
         assert f"/people/{segment_of(new.id)}" in page
         assert f"/people/{segment_of(old.id)}" not in page
@@ -91,7 +91,7 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
     answer(ana, rota, 1)
     answer(new, rota, 2)
     home = text_of(new.get("/"))
-    assert all(each in home for each in ("Ladder: I ", "Bins: ", "Bench: ", "Keep my answers"))
+    assert all(text in home for text in ("Ladder: I ", "Bins: ", "Bench: ", "Keep my answers"))
     new.post(f"{circle_path(circle)}/keep", {})
     assert [(e.author, e.choices, e.reason) for e in poll(ana, vote).answers] == [
         (new.id, [1], "Too tall")
@@ -200,7 +200,7 @@ def test_an_answer_that_another_copy_counts_is_not_repeated(trio: Trio) -> None:
     old.call(api.Join(village, seat=oak))
     ana.call(api.Admit(village, [old.id]))
     key = ask(ana, village, "proposal", count_people=True)
-    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, old))
+    at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, old))
     answer(old, at_oak, "agree")
     details = {"type": "proposal", "choice": 0}
     old.publish({"type": "position", "root": at_mill, "details": details})
@@ -221,8 +221,8 @@ def test_balances_are_added_up_once_the_new_key_agrees(trio: Trio) -> None:
         return peer.call(f"market.accounts.{act}", account | {"amount": hours, "person": ana.id})
 
     def balances() -> list[int]:
-        found: Any = ana.call("market.accounts.statement", account)
-        return [int(float(found["account"]["balances"][each.id])) for each in trio]
+        statement: Any = ana.call("market.accounts.statement", account)
+        return [int(float(statement["account"]["balances"][peer.id])) for peer in trio]
 
     old.call("market.accounts.agree", account | {"limit": "3"})
     ana.call("market.accounts.confirm", enter(old, "pay", "2"))
@@ -242,7 +242,7 @@ def test_balances_are_added_up_once_the_new_key_agrees(trio: Trio) -> None:
         ana.call("market.accounts.confirm", unconfirmed)
     ana.call("market.accounts.confirm", enter(new, "charge", "2"))
     own: Any = new.call("market.accounts.statement", account)
-    assert [float(each) for each in own["balances"].values()] == [0, -120]
+    assert [float(balance) for balance in own["balances"].values()] == [0, -120]
     new.call("market.accounts.leave", account)
     assert balances() == [0, 0, 0]
     assert "open balance" not in text_of(ana.get(path))
@@ -272,9 +272,9 @@ def test_an_accepted_move_becomes_one_entry(trio: Trio, asks_first: bool) -> Non
         assert actions.expected(peer, circle_of(ana, circle)) == []
         accept(ana, new, old)
     until(lambda: circle_of(ana, circle).replaced)
-    found = circle_of(ana, circle)
-    assert found.members == (ana.id, new.id)
-    assert all(len(each.state.members) <= 2 for each in found.minutes)
+    changed = circle_of(ana, circle)
+    assert changed.members == (ana.id, new.id)
+    assert all(len(entry.state.members) <= 2 for entry in changed.minutes)
 
 
 def test_a_member_who_moved_does_not_add_to_the_old_answer(trio: Trio) -> None:
@@ -302,6 +302,6 @@ def test_after_a_continuation_the_latest_answers_of_any_key_are_kept(trio: Trio)
     circle = new.call(api.Continue(first)).id
     assert "Ladder: I disagree" in text_of(new.get(circle_path(circle)))
     new.call(api.KeepAnswers(circle))
-    repeated = {each.kind: each.id for each in new.call(api.ListPolls(circle=circle))}
+    repeated = {question.kind: question.id for question in new.call(api.ListPolls(circle=circle))}
     assert totals(new, repeated["proposal"])[:2] == [0, 1]
     assert totals(new, repeated["sign-up"]) == [0, 1, 0]

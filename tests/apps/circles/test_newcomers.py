@@ -25,6 +25,6 @@ def test_a_question_that_had_ended_is_neither_news_nor_unanswered() -> None:
             ana.call(api.Admit(circle, everybody=True))
             network.settle()
         for peer, titles in (ben, {"Ended", "Running"}), (nora, {"Running"}):
-            assert {each.text for each in news.items(peer, peer.now_ms)} == {"Mill Lane", *titles}
+            assert {entry.text for entry in news.items(peer, peer.now_ms)} == {"Mill Lane", *titles}
         assert nora.call(api.GetPoll(ended)).unanswered == [ana.id, ben.id]
         assert nora.call(api.GetPoll(running)).unanswered == [ana.id, ben.id, nora.id]

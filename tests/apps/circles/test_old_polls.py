@@ -56,14 +56,14 @@ class Street:
 
     def current(self, peer: MemoryPeer, day: int) -> set[str]:
         self.network.now_ms = START_MS + day * DAY_MS
-        return {each.poll.key for each in queries.concerning_owner(peer, peer.now_ms)}
+        return {tally.poll.key for tally in queries.concerning_owner(peer, peer.now_ms)}
 
 
 @pytest.fixture
 def street() -> Iterator[Street]:
     network = Network(["Ana", "Ben", "Cy"])
-    for each in network.peers.values():
-        each.does_duties = False
+    for peer in network.peers.values():
+        peer.does_duties = False
     with network.installed():
         yield Street(network)
 
@@ -104,12 +104,12 @@ def test_a_late_result_is_news_to_a_member_but_not_to_a_newcomer(street: Street)
     street.ben.side = 0
     street.admit(street.cy)
     assert street.current(street.ben, 91) == {key}
-    assert "Bench" in [each.text for each in news.items(street.ben, street.ben.now_ms)]
+    assert "Bench" in [entry.text for entry in news.items(street.ben, street.ben.now_ms)]
     assert not street.current(street.cy, 91)
 
 
 def all_keys(peer: MemoryPeer, places: list[str], _now_ms: float) -> list[str]:
-    return [key for place in places for key in current.read_once(peer, place, current.poll_keys)]
+    return [key for circle in places for key in current.read_once(peer, circle, current.poll_keys)]
 
 
 def check_lists(peer: MemoryPeer) -> list[Tally]:
@@ -157,12 +157,12 @@ def test_no_omitted_poll_of_a_random_history_asks_anything(count: int) -> None:
         for peer in network.peers.values():
             everything = check_lists(peer)
             for now_ms in (peer.now_ms + day * DAY_MS for day in (0, 15, 32, 60)):
-                kept = {each.poll.key for each in queries.concerning_owner(peer, now_ms)}
-                old = [each for each in everything if each.poll.key not in kept]
+                included = {tally.poll.key for tally in queries.concerning_owner(peer, now_ms)}
+                old = [tally for tally in everything if tally.poll.key not in included]
                 omitted += len(old)
                 for which in queries.CURRENT_LISTS:
                     assert not queries.select(peer, old, which, now_ms)
-                events = (event for each in old for event in poll_news(peer, each, now_ms))
+                events = (event for tally in old for event in poll_news(peer, tally, now_ms))
                 assert all(at_ms <= now_ms - STALE_MS for *_, at_ms in events)
     assert omitted
 
@@ -183,9 +183,9 @@ def test_memory_and_reads_do_not_grow_with_history(
     read: set[str] = set()
 
     def noting(view: StatementsView, views: Views, subject: str) -> Any:
-        found = about(view, views, subject)
-        read.update(each.key for each in found if each.type == "poll")
-        return found
+        statements = about(view, views, subject)
+        read.update(statement.key for statement in statements if statement.type == "poll")
+        return statements
 
     monkeypatch.setattr(StatementsView, "about", noting)
     with peers(1) as (ana,):
@@ -213,7 +213,7 @@ def test_memory_and_reads_do_not_grow_with_history(
             assert "Number" not in text_of(ana.get(f"/circles/{segment_of(circle)}"))
             assert read == {key, *old[-2:]}  # the page's JSON form still lists the last ones
 
-            assert [each.id for each in ana.call(api.ListPolls("closed"))] == old[::-1]
+            assert [question.id for question in ana.call(api.ListPolls("closed"))] == old[::-1]
             assert in_memory(ana) == (3, 3)
             old.append(ana.call(api.ClosePoll(key, anyway=True)).id)
 
@@ -231,7 +231,7 @@ def test_a_page_counts_only_its_own_polls(
     def counted_by(read: Callable[[Any], object], request: object) -> set[str]:
         count.reset_mock()
         read(request)
-        return {each.args[0].poll.key for each in count.call_args_list}
+        return {call.args[0].poll.key for call in count.call_args_list}
 
     with peers(1) as (ana,):
         circle = found_circle(ana, is_private=True)
@@ -250,8 +250,8 @@ def test_a_page_counts_only_its_own_polls(
             for which, expected in ("all", {*old[-2:]}), ("closed", {*old[-2:]}), ("board", {task}):
                 for page in "/questions", f"{path}/questions":
                     assert counted_by(ana.get, f"{page}?list={which}") == expected
-                for place in None, circle:
-                    request = api.ListPolls(which, circle=place, offset=1, limit=1)
+                for circle_filter in None, circle:
+                    request = api.ListPolls(which, circle=circle_filter, offset=1, limit=1)
                     assert counted_by(ana.call, request) == expected
             assert counted_by(ana.get, f"{path}/minutes") == {*old[-2:]}
 

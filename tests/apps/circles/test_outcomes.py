@@ -197,10 +197,10 @@ def _ben_must_close_by_hand(scene: Scene) -> None:
     with refused("The result would be different"):
         scene._awake("Ben").call(api.ClosePoll(scene.poll(OAK)))
     scene.do("Ben", api.ClosePoll(scene.poll(OAK), anyway=True))
-    shown = scene.sees("Ben", OAK)
-    assert codes(shown) == {"members-changed", "would-change"}
-    assert [each.author for each in shown.answers if not each.is_counted] == [DEE]
-    assert person("Gus") not in shown.unanswered
+    details = scene.sees("Ben", OAK)
+    assert codes(details) == {"members-changed", "would-change"}
+    assert [answer.author for answer in details.answers if not answer.is_counted] == [DEE]
+    assert person("Gus") not in details.unanswered
 
 
 def _hours_pass(scene: Scene, hours: int) -> None:

@@ -34,7 +34,7 @@ def test_every_kind_with_hostile_text_in_every_field(trio: Trio) -> None:
     assert "Waiting for Ana to admit you" in text_of(ben.post(path, {"act": "join"}))
     assert "1 person wants to join" in text_of(ana.get("/circles"))
     ana.post(path, {"act": "admit", f"to-{segment_of(ben.id)}": "on"})
-    pages = [f"{path}/{each}" for each in ("", "minutes", "settings", "invite", "questions")]
+    pages = [f"{path}/{suffix}" for suffix in ("", "minutes", "settings", "invite", "questions")]
     pages += ["/circles", "/questions", "/activity", "/", f"{path}/members/{segment_of(ben.id)}"]
     for kind, options in OPTIONS.items():
         form = {"circle": circle, "kind": kind}
@@ -52,7 +52,9 @@ def test_every_kind_with_hostile_text_in_every_field(trio: Trio) -> None:
             assert "has checked the count" in text_of(ana.post(page, {"act": "close"}))
             text_of(ana.post(page, {"act": "outcome", "body": HOSTILE}))
         pages += [page, f"/questions/new?again={segment_of(key)}"]
-    for response in (peer.get(each.rstrip("/") or "/") for each in pages for peer in (ana, ben)):
+    for response in (
+        peer.get(page_path.rstrip("/") or "/") for page_path in pages for peer in (ana, ben)
+    ):
         assert response.status == 200, response.path
         assert "<img src=x" not in response.text
     assert ana.get(f"{path}.json").status == 200
@@ -72,7 +74,7 @@ def test_a_refused_form_keeps_what_was_typed(trio: Trio) -> None:
     form = {"act": "ask", "kind": "date", "title": "Picnic", "options": "03/04/2031"}
     refusal = ana.post("/questions/new", form | {"conversation": ben.id})
     assert refusal.status == 400
-    assert all(each in refusal.text for each in ('role="alert"', "Picnic", "03/04/2031", ben.id))
+    assert all(text in refusal.text for text in ('role="alert"', "Picnic", "03/04/2031", ben.id))
     key = ask(ana, None, "pledge", "50", unit="EUR")
     refusal = ben.post(f"/questions/{segment_of(key)}", {"choice": "0", "amount": "lots"})
     assert (refusal.status, 'value="lots"' in refusal.text) == (400, True)
@@ -84,7 +86,7 @@ def test_a_sign_up_adds_and_drops_one_slot(trio: Trio) -> None:
     seen = []
     for form in {"add": "0"}, {"add": "1"}, {"drop": "0"}, {"drop": "1"}:
         ben.post(f"/questions/{segment_of(key)}", form)
-        seen.append([each.total for each in poll(ana, key).options])
+        seen.append([option.total for option in poll(ana, key).options])
     assert seen == [[1, 0], [1, 1], [0, 1], [0, 0]]
 
 
@@ -92,9 +94,9 @@ def test_any_message_leads_to_its_question_or_circle(trio: Trio) -> None:
     ana, ben, _cy = trio
     circle = found_circle(ana, ben, is_private=True)
     key = ask(ana, circle, "proposal", title="Bench")
-    (given,) = answer(ben, key, "agree").messages
+    (answer_key,) = answer(ben, key, "agree").messages
     entry = ana.call(api.Minutes(circle))[-1].message
-    assert "Bench" in text_of(ana.get(f"/questions/{segment_of(given)}"))
+    assert "Bench" in text_of(ana.get(f"/questions/{segment_of(answer_key)}"))
     assert "Mill Lane" in text_of(ana.get(f"/circles/{segment_of(entry)}"))
     assert ana.get(f"/questions/{segment_of(circle)}").status == 404
     assert ana.get("/circles/nonsense").status in (400, 404)
@@ -106,7 +108,9 @@ def test_a_visitor_asks_to_join_from_a_question_on_home(trio: Trio) -> None:
     answer(ben, key, "2")
     home = text_of(cy.get("/"))
     assert ("Circle: Mill Lane" in home, "Stream I will if 2 do 1 of 2" in home) == (True, True)
-    assert [each for each in ("A change in", "Asks to join", "An answer to") if each in home] == []
+    assert [
+        phrase for phrase in ("A change in", "Asks to join", "An answer to") if phrase in home
+    ] == []
     page = f"/questions/{segment_of(key)}"
     assert "Ask to join" in text_of(cy.get(page))
     assert "You have asked to join" in text_of(cy.post(page, {"act": "join"}))

@@ -44,8 +44,8 @@ def scene() -> Iterator[Scene]:
             yield Scene(ana, maria, other, street, choir)
 
 
-def write(peer: RunningPeer, place: MsgId, /, **content: JsonValue) -> MsgId:
-    return peer.publish(addressed(content, peer.call(api.GetCircle(place)).group or "")).key
+def write(peer: RunningPeer, circle: MsgId, /, **content: JsonValue) -> MsgId:
+    return peer.publish(addressed(content, peer.call(api.GetCircle(circle)).group or "")).key
 
 
 def test_people_are_listed_by_house_number_and_found(scene: Scene) -> None:
@@ -78,10 +78,10 @@ def test_the_profiles_of_two_circles_do_not_mix(scene: Scene, tmp_path: Path) ->
 
 
 def test_a_namesake_is_told_apart_while_the_other_is_not_on_the_page(scene: Scene) -> None:
-    for kind, option, shown in (("sign-up", "Bar, 2", "(14)"), ("date", "tomorrow", "No. 14")):
+    for kind, option, label in (("sign-up", "Bar, 2", "(14)"), ("date", "tomorrow", "No. 14")):
         key = ask(scene.ana, scene.street, kind, option)
         answer(scene.maria, key, 0)
-        assert f"Maria {shown}" in text_of(scene.ana.get(f"/questions/{segment_of(key)}"))
+        assert f"Maria {label}" in text_of(scene.ana.get(f"/questions/{segment_of(key)}"))
 
 
 def test_a_namesake_who_could_be_invited_is_told_apart(scene: Scene) -> None:
@@ -128,8 +128,8 @@ def test_a_hostile_profile_stays_text_and_cannot_pass_for_another(scene: Scene) 
     write(other, street, type="circle-member", circle=street, profile=profile)
     page = ana.get(f"{circle_path(street)}/people")
     assert not re.search("<script><|\u202e", page.text)
-    assert all(f"Maria {each.id[:8]}…" in text_of(page) for each in (maria, other))
-    (person,) = (each for each in ana.call(api.ListPeople(street)) if each.feed == other.id)
+    assert all(f"Maria {namesake.id[:8]}…" in text_of(page) for namesake in (maria, other))
+    (person,) = (member for member in ana.call(api.ListPeople(street)) if member.feed == other.id)
     assert (person.place, len(person.text), person.image) == ("14", 100, None)
     write(other, street, type="circle-member", circle=street, profile={"place": "3", "text": [1]})
     assert ana.call(api.ListPeople(street))[0].text == ""
@@ -139,7 +139,7 @@ def test_a_profile_is_refused_with_its_cause(scene: Scene) -> None:
     ana = scene.ana
     form = ana.post(f"{circle_path(scene.street)}/profile", {"place": "1" * 21, "text": "Kept"})
     assert form.status == 400
-    assert all(each in form.text for each in ("at most 20", 'value="Kept"', "former members"))
+    assert all(text in form.text for text in ("at most 20", 'value="Kept"', "former members"))
     with refused("Choose a name"):
         ana.call(api.SetProfile(scene.street, "\u200b"))
     with refused("not a readable picture"):
@@ -180,4 +180,4 @@ def test_hiding_is_visible_reversible_and_outlasts_the_steward(scene: Scene) -> 
     ana.call(api.Pin(new, post))
     assert maria.call(api.GetCircle(new)).pin
     events = [row.event for row in maria.call(api.Minutes(new))]
-    assert [each for each in events if "hid" in each] == ["hid", "unhid"]
+    assert [event for event in events if "hid" in event] == ["hid", "unhid"]

@@ -14,8 +14,8 @@ SWITCH = "/settings/public-network"
 def tabs_of(peer: RunningPeer, path: str = "/") -> list[str]:
     """Return the labels in the menu, the current one in brackets."""
     (menu,) = re.findall(r'<nav class="nav".*?</nav>', peer.get(path).text, re.DOTALL)
-    found = re.findall(r'<a href="[^"]*"( aria-current)?.*?<span>(.*?)<', menu)
-    return [f"[{label}]" if is_current else label for is_current, label in found]
+    tabs = re.findall(r'<a href="[^"]*"( aria-current)?.*?<span>(.*?)<', menu)
+    return [f"[{label}]" if is_current else label for is_current, label in tabs]
 
 
 def follow_an_account(ana: RunningPeer, ben: RunningPeer) -> None:

@@ -20,7 +20,7 @@ def updates(peer: RunningPeer) -> str:
 def test_a_late_objection_is_shown_and_changes_nothing(trio: Trio) -> None:
     ana, ben, cy = trio
     key = ask(ben, found_circle(ana, ben, cy), "proposal", rule="consent")
-    assert [each.id for each in cy.call(api.ListPolls("waiting"))] == [key]
+    assert [question.id for question in cy.call(api.ListPolls("waiting"))] == [key]
     answer(ana, key, "Yes")
     assert not answer(ana, key, "agree").messages
     with refused("Only the steward"):
@@ -121,7 +121,7 @@ def test_a_pledge_closes_at_its_top_step_and_tells_everybody(trio: Trio) -> None
     answer(cy, key, "3")
     assert verdict(ana, key) == ("met", (1,))
     assert "A pledge is met, and you are in it" in updates(ana)
-    assert [each.id for each in ana.call(api.ListPolls("promises"))] == [key]
+    assert [question.id for question in ana.call(api.ListPolls("promises"))] == [key]
     answer(ana, key, done=True)
     assert ana.call(api.ListPolls("promises")) == []
     assert [row.author for row in poll(cy, key).answers if row.is_done and row.is_counted] == [
@@ -152,7 +152,7 @@ def test_two_people_take_the_last_place_while_apart(trio: Trio) -> None:
     with cy.offline():
         answer(cy, key, "cake")
         answer(ben, key, "cake", "tea")
-    assert [each.total for each in poll(ana, key).options] == [3, 1]
+    assert [option.total for option in poll(ana, key).options] == [3, 1]
     assert all("More people than needed" in updates(peer) for peer in (ben, cy))
     with refused("“Tea” is full"):
         answer(ana, key, "tea")
@@ -201,10 +201,10 @@ def test_an_outcome_settles_a_tie(trio: Trio) -> None:
 def test_edits_and_deletions_change_no_result(trio: Trio) -> None:
     ana, ben, _cy = trio
     key = ask(ana, None, "choice", "Red", "Blue")
-    (given,) = answer(ben, key, 0).messages
+    (answer_key,) = answer(ben, key, 0).messages
     ana.call(api.ClosePoll(key, anyway=True))
     before = poll(ana, key)
-    for peer, message in (ben, given), (ana, key):
+    for peer, message in (ben, answer_key), (ana, key):
         peer.publish({"type": "edit", "original": message, "text": "Blue"})
         peer.publish({"type": "drop-content-request", "hash": message, "sequence": 5})
     assert (poll(ana, key), before.state) == (before, "checked")
@@ -227,7 +227,7 @@ def test_nothing_of_a_private_circle_is_public(trio: Trio) -> None:
     ben.call(api.WriteOutcome(key, "Secret outcome"))
     ben.call(api.AskAgain(key))
     public = json.dumps([e["value"]["content"] for e in cy.call("createLogStream")])
-    assert [word for word in ("Secret", circle, key) if word in public] == []
+    assert [secret for secret in ("Secret", circle, key) if secret in public] == []
 
     # A public answer to a private question, and a public question that names the circle.
     details = {"type": "proposal", "choice": 1}
@@ -237,5 +237,5 @@ def test_nothing_of_a_private_circle_is_public(trio: Trio) -> None:
     with refused("not here"):
         answer(ana, bait, "agree")
     assert "Secret" not in text_of(ana.get(f"/questions/{segment_of(bait)}"))
-    assert bait not in [each.id for each in ana.call(api.ListPolls(circle=circle))]
+    assert bait not in [question.id for question in ana.call(api.ListPolls(circle=circle))]
     until(lambda: "Secret plan" in text_of(ana.get("/search?q=secret+is:private")))

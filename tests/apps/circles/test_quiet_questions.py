@@ -168,14 +168,14 @@ def test_a_close_is_told_under_details_and_nobody_is_said_to_have_closed() -> No
 def test_whether_the_answers_through_a_host_decide(
     kind: str, options: list[str], hosted: list[int], others: list[int], decides: bool
 ) -> None:
-    asked = parse_new_poll(api.Ask(kind, "Title", options=options, zone="Berlin"), NOW_MS)
-    timely = replace(asked.statement, sequence=1, claimed_ms=NOW_MS)
+    question = parse_new_poll(api.Ask(kind, "Title", options=options, zone="Berlin"), NOW_MS)
+    timely = replace(question.statement, sequence=1, claimed_ms=NOW_MS)
     answers = [
         SignedAnswer(replace(timely, author=FeedId(f"@{number}")), Vote((choice,)))
         for number, choice in enumerate([*hosted, *others])
     ]
-    tally = rules.tally(PollMessages(poll=asked, answers=tuple(answers)), None)
-    assert decide_result(tally, [each.author for each in answers[: len(hosted)]]) == decides
+    tally = rules.tally(PollMessages(poll=question, answers=tuple(answers)), None)
+    assert decide_result(tally, [answer.author for answer in answers[: len(hosted)]]) == decides
 
 
 def test_a_correction_leads_while_every_answer_has_seen_it(trio: list[RunningPeer]) -> None:

@@ -50,15 +50,15 @@ def test_a_removed_member_who_still_reads_is_marked(trio: Peers) -> None:
     ana, ben, cy = trio
     key = found_circle(ana, ben, cy, is_private=True)
     ana.call(api.Remove(key, [cy.id]))
-    for shown in ana.get(chat_of(ana)).text, ana.run("group", "show", "mill").stderr:
-        assert shown.count("no longer a member, but can still read") == 1
+    for text in ana.get(chat_of(ana)).text, ana.run("group", "show", "mill").stderr:
+        assert text.count("no longer a member, but can still read") == 1
 
 
 def test_a_renamed_circles_chat_answers_to_both_names(trio: Peers) -> None:
     ana, ben, _cy = trio
     key = found_circle(ana, ben, is_private=True)
     ana.call(api.Change(key, name="Oak Road"))
-    assert [each.name for each in ben.call(ListGroups())] == ["Oak Road"]
+    assert [group.name for group in ben.call(ListGroups())] == ["Oak Road"]
     for name in "Oak Road", "Mill Lane":
         assert "To everyone in Oak Road" in ben.run("group", "write", name, "Hi").stderr
         assert ben.call("groups.members", {"group": name})
@@ -69,8 +69,8 @@ def test_a_stolen_key_is_marked_for_a_member_who_has_accepted_no_move() -> None:
         cy.publish({"type": "about", "about": cy.id, "name": "Cy"})
         key = found_circle(ana, ben, old, is_private=True)
         chess = ben.call("groups.create", {"name": "Chess", "people": [old.id]})["id"]
-        for each in old, new:
-            ben.publish({"type": "about", "about": each.id, "name": "Twin"})
+        for twin in old, new:
+            ben.publish({"type": "about", "about": twin.id, "name": "Twin"})
         ask_to_join(ana, key, new)
         ana.call(api.Invite(key, [cy.id]))
         page = f"{circle_path(key)}/replacement?old={segment_of(old.id)}"
@@ -85,10 +85,10 @@ def test_a_stolen_key_is_marked_for_a_member_who_has_accepted_no_move() -> None:
         assert OLD_KEY_READS not in ben.run("group", "write", "Mill Lane", "Hi").stderr
         assert "An old identity can read" in ben.get(f"/private/{segment_of(old.id)}?part=1").text
         lines = ben.run("post", "--to", "Twin", "Hi").stderr.split("\n")
-        assert [each.split()[0] for each in lines if "their old identity" in each] == [old.id]
+        assert [line.split()[0] for line in lines if "their old identity" in line] == [old.id]
         for picker in "/private/new", "/groups/new":
             rows = [e for e in ben.get(picker).text.split("<li>") if "their old identity" in e]
-            assert [segment_of(old.id) in each for each in rows] == [True]
+            assert [segment_of(old.id) in row for row in rows] == [True]
 
 
 def test_undoing_a_continuation_names_the_old_key_that_returns() -> None:

@@ -36,20 +36,22 @@ def outdated(monkeypatch: pytest.MonkeyPatch) -> set[str]:
     feeds: set[str] = set()
     should = access.should_say_updated
     monkeypatch.setattr(
-        access, "should_say_updated", lambda peer, one: peer.id not in feeds and should(peer, one)
+        access,
+        "should_say_updated",
+        lambda peer, circle: peer.id not in feeds and should(peer, circle),
     )
     request = Circles._request
 
-    def as_released(circles: Circles, one: Circle, *more: str) -> dict[str, Any]:
+    def as_released(circles: Circles, circle: Circle, *more: str) -> dict[str, Any]:
         is_outdated = circles._context.keyring.id in feeds
-        return request(circles, one, *more) | ({"reads": 1} if is_outdated else {})
+        return request(circles, circle, *more) | ({"reads": 1} if is_outdated else {})
 
     monkeypatch.setattr(Circles, "_request", as_released)
     return feeds
 
 
 def notes(peer: RunningPeer, key: str) -> dict[str, list[str]]:
-    return {each.code: [*each.people] for each in peer.call(api.GetCircle(key)).notes}
+    return {note.code: [*note.people] for note in peer.call(api.GetCircle(key)).notes}
 
 
 def group(peer: RunningPeer, key: str) -> str:
@@ -121,7 +123,7 @@ def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four:
         new = ben.call(api.Continue(key)).id
         ben.call(api.Invite(new, [dee.id]))
         dee.call("groups.accept", {"group": group(ben, key)})
-        until(lambda: new in [each.id for each in dee.call(api.ListCircles(others=True))])
+        until(lambda: new in [listed.id for listed in dee.call(api.ListCircles(others=True))])
         assert f'"{circle_path(key)}"' not in dee.get("/circles").text
         dee.call(api.Join(new))
         until(lambda: dee.call(api.GetCircle(new)).role == "member")
@@ -185,7 +187,7 @@ def test_everybody_is_told_and_nothing_expects_the_removed(trio: Peers) -> None:
     assert "could join" not in text_of(cy.get("/circles"))
     page = text_of(cy.get(poll_path(slots)))
     assert "You were removed" in page
-    assert not any(each in page for each in ("Take me off", "Ask to join", "Ask again"))
+    assert not any(label in page for label in ("Take me off", "Ask to join", "Ask again"))
     for peer in ben, cy:
         seen = peer.call(gatherings.Get(picnic.id))
         assert (seen.attendees, seen.attendee_count, seen.is_attending) == ([ana.id], 1, None)

@@ -66,7 +66,7 @@ def test_one_entry_moves_place_seat_and_office_after_closing_what_is_overdue(
     ana.call(api.Admit(key, [ben.id]))
     new.call(api.Join(key))
     ana.call(api.Replace(key, new.id, ben.id))
-    assert [each.delegates for each in ana.call(api.GetCircle(key)).seats] == [[new.id]]
+    assert [seat.delegates for seat in ana.call(api.GetCircle(key)).seats] == [[new.id]]
 
 
 def test_an_admission_in_place_of_an_old_identity_is_one_item_in_activity(trio: Peers) -> None:

@@ -9,10 +9,10 @@ from lichen.sdk.testing import RunningPeer
 def counts(peer: RunningPeer) -> list[int]:
     """Return the numbers beside Circles and Activity."""
     page = peer.get("/circles").text
-    found = (
+    matches = (
         re.search(rf'data-watch="{name}[^"]*">(\d+)<', page) for name in ("circles", "activity")
     )
-    return [int(each[1]) if each else 0 for each in found]
+    return [int(match[1]) if match else 0 for match in matches]
 
 
 def test_unknown_people_raise_no_count(trio: list[RunningPeer]) -> None:
@@ -23,14 +23,14 @@ def test_unknown_people_raise_no_count(trio: list[RunningPeer]) -> None:
     cy.call(api.Join(circle))
     question = cy.call(api.Ask("proposal", "Now?", to=[ana.id, ben.id])).id
     assert counts(ana) == before
-    assert [each.is_request for each in ana.call(api.ListPolls("all"))] == [True]
+    assert [question.is_request for question in ana.call(api.ListPolls("all"))] == [True]
     assert "Now?" not in ana.get("/circles").text
     assert "1 person wants to join" in ana.get("/circles").text
 
     ben.call(api.Join(circle))
     assert counts(ana) == [before[0] + 1, before[1] + 1]
     ana.call(api.Admit(circle, [cy.id]))
-    assert [(each.id, each.is_request) for each in ana.call(api.ListPolls("all"))] == [
+    assert [(question.id, question.is_request) for question in ana.call(api.ListPolls("all"))] == [
         (question, False)
     ]
     assert "Now?" in ana.get("/circles").text

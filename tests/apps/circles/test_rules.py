@@ -54,7 +54,7 @@ def vote(log: StatementLog, poll: Poll, people: list[FeedId], *totals: int) -> N
 
 def acting(tally: Tally) -> set[FeedId]:
     steps = tally.verdict.choices
-    return {each.author for step in steps for each in pledgers(tally.count.answers, step)}
+    return {pledge.author for step in steps for pledge in pledgers(tally.count.answers, step)}
 
 
 # Proposals, choices and dates
@@ -347,9 +347,11 @@ def test_edits_and_deletions_change_no_result(log: StatementLog) -> None:
     answer = log.answer(poll, BEN, AGREE)
     close = log.close(poll, counted=mark_of(answer.key))
     before = log.tally(poll)
-    for each in (poll.statement, answer, close):
-        log.write(each.author, {"type": "tombstone", "target": each.key, "root": poll.key})
-        log.write(each.author, {**each.content, "type": "edit", "root": poll.key})
+    for statement in (poll.statement, answer, close):
+        log.write(
+            statement.author, {"type": "tombstone", "target": statement.key, "root": poll.key}
+        )
+        log.write(statement.author, {**statement.content, "type": "edit", "root": poll.key})
     assert log.tally(poll) == before
 
 
@@ -416,9 +418,9 @@ def largest_consistent_set(votes: dict[FeedId, Vote], steps: list[int]) -> set[F
     """Try every set of people: each of them must find their step reached and their companions."""
     for size in range(len(votes), 0, -1):
         for people in map(set, combinations(votes, size)):
-            given = [votes[each] for each in people]
-            total = sum(each.amount for each in given)
-            if all(steps[v.choices[0]] <= total and people >= {*v.companions} for v in given):
+            pledges = [votes[person] for person in people]
+            total = sum(pledge.amount for pledge in pledges)
+            if all(steps[v.choices[0]] <= total and people >= {*v.companions} for v in pledges):
                 return people
     return set()
 
@@ -432,11 +434,9 @@ def test_pledges_equal_an_exhaustive_search() -> None:
         unit, amount_max = rng.choice([("", 1), ("EUR", 5)])
         steps = sorted(rng.sample(range(1, 5 + 4 * amount_max), rng.randint(1, 4)))
         poll = log.ask("pledge", None, steps, details={"unit": unit})
-        votes = {each: make_pledge(rng, people, len(steps), amount_max) for each in people[1:]}
-        for author, given in votes.items():
-            log.answer(
-                poll, author, *given.choices, amount=given.amount, companions=given.companions
-            )
+        votes = {person: make_pledge(rng, people, len(steps), amount_max) for person in people[1:]}
+        for author, vote in votes.items():
+            log.answer(poll, author, *vote.choices, amount=vote.amount, companions=vote.companions)
         expected = largest_consistent_set(votes, steps)
         assert acting(decide(log, poll)) == expected, seed
         sizes.add(len(expected))
@@ -477,12 +477,12 @@ def test_a_proposal_passes_by_delegates_and_is_rejected_by_people(log: Statement
     by_people = village.ask("proposal", count="people")
     vote(log, by_delegates, village.stewards, 2, 1)
     copies = village.pass_down(by_people, (), (3, 2), (3, 2), (0, 5))
-    results = [decide(log, each) for each in (by_delegates, by_people)]
-    assert [(each.count.totals[:2], each.verdict) for each in results] == [
+    results = [decide(log, question) for question in (by_delegates, by_people)]
+    assert [(tally.count.totals[:2], tally.verdict) for tally in results] == [
         ((2, 1), PASSED),
         ((6, 9), REJECTED),
     ]
-    assert [each.verdict for each in copies] == [None] * 3
+    assert [copy.verdict for copy in copies] == [None] * 3
 
 
 def test_two_streets_meet_a_pledge_that_each_misses(log: StatementLog) -> None:
@@ -490,7 +490,7 @@ def test_two_streets_meet_a_pledge_that_each_misses(log: StatementLog) -> None:
     top = village.ask("pledge", [5, 10], count="people")
     copies = village.pass_down(top, [5, 10], (1, 5), (2, 2))
     tally = decide(log, top)
-    assert [each.count.totals for each in copies] == [(1, 6), (2, 4)]
+    assert [copy.count.totals for copy in copies] == [(1, 6), (2, 4)]
     assert (tally.count.totals, tally.verdict) == ((3, 10), Verdict("met", (1,)))
 
 
@@ -626,10 +626,10 @@ class Region:
         return circle, decide(self.log, poll)
 
     def _answer(self, poll: Poll, author: FeedId, neighbours: list[FeedId]) -> None:
-        given = make_pledge(self.rng, neighbours, len(poll.options), 5)
-        more = {"maybe": (self.rng.randrange(3),), "amount": given.amount}
-        for log, asked in ((self.log, poll), (self.flat_log, self.flat)):
-            log.answer(asked, author, *given.choices, companions=given.companions, **more)
+        vote = make_pledge(self.rng, neighbours, len(poll.options), 5)
+        more = {"maybe": (self.rng.randrange(3),), "amount": vote.amount}
+        for log, question in ((self.log, poll), (self.flat_log, self.flat)):
+            log.answer(question, author, *vote.choices, companions=vote.companions, **more)
 
 
 @pytest.mark.parametrize("levels", [2, 3])

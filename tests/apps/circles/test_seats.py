@@ -37,10 +37,10 @@ def test_two_streets_meet_a_pledge_that_each_would_miss(trio: Trio, skip_days: S
     with refused("four days"):
         ask(ana, parent, "pledge", "3", count_people=True, until="2d")
     key = ask(ana, parent, "pledge", "3", count_people=True)
-    assert [each.duty for each in ben.call(api.ListPolls("waiting"))] == ["pass-down"]
+    assert [question.duty for question in ben.call(api.ListPolls("waiting"))] == ["pass-down"]
     with refused("in your own circle"):
         answer(ben, key, "3")
-    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, ben))
     with refused("once"):
         ana.call(api.PassDown(key))
     assert notes(cy, at_mill) == {"totals-public"}
@@ -123,7 +123,7 @@ def test_one_person_answers_one_copy(trio: Trio) -> None:
     cy.call(api.Join(oak))
     ben.call(api.Admit(oak, [cy.id]))
     key = ask(ana, parent, "choice", "Red", "Blue", count_people=True)
-    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, ben))
     answer(cy, at_mill, "red")
     with refused("another circle"):
         answer(cy, at_oak, "red")
@@ -175,7 +175,7 @@ def test_whoever_leaves_a_street_answers_in_the_other_once_that_is_known(trio: T
     cy.call(api.Join(oak))
     ben.call(api.Admit(oak, [cy.id]))
     key = ask(ana, parent, "choice", "Red", "Blue", count_people=True)
-    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, ben))
     answer(cy, at_mill, "red")
     with cy.offline():
         cy.call(api.Leave(mill))
@@ -186,14 +186,14 @@ def test_whoever_leaves_a_street_answers_in_the_other_once_that_is_known(trio: T
 
     cy.call(api.Join(mill))
     ana.call(api.Admit(mill, [cy.id]))
-    assert [poll(ana, each).answer_count for each in (at_mill, at_oak)] == [0, 1]
+    assert [poll(ana, copy).answer_count for copy in (at_mill, at_oak)] == [0, 1]
 
 
 def test_a_street_counts_although_its_steward_hands_over(trio: Trio, skip_days: Skip) -> None:
     ana, ben, cy = trio
     parent, mill, _oak = village(trio)
     key = ask(ana, parent, "choice", "Green", "Blue", count_people=True)
-    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, ben))
     answer(ana, at_mill, "green")
     answer(cy, at_mill, "green")
     answer(ben, at_oak, "blue")
@@ -201,14 +201,14 @@ def test_a_street_counts_although_its_steward_hands_over(trio: Trio, skip_days: 
     assert "no-seat" in notes(cy, at_mill)
     skip_days(8.1)  # all closes are due at once, so the village has to wait for the reports
     assert verdict(cy, at_mill) == verdict(ben, key) == ("chosen", (0,))
-    assert [each.total for each in poll(ben, key).options] == [2, 1]
+    assert [option.total for option in poll(ben, key).options] == [2, 1]
 
 
 def test_a_silent_street_is_no_part_of_the_quorum(trio: Trio, skip_days: Skip) -> None:
     ana, ben, _cy = trio
     parent, _mill, _oak = village(trio)
     key = ask(ana, parent, "proposal", count_people=True, quorum=100)
-    _at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    _at_mill, at_oak = (delegate.call(api.PassDown(key)).id for delegate in (ana, ben))
     answer(ben, at_oak, "agree")
     skip_days(8.1)
     assert verdict(ben, key) == ("no-quorum", ())
@@ -258,9 +258,11 @@ def test_a_seat_moves_with_a_private_street(trio: Trio) -> None:
     with refused("To confirm it"):
         cy.call(api.Admit(parent, everybody=True))
     assert len(cy.call(api.Admit(parent, [ben.id])).messages) == 1
-    found = cy.call(api.GetCircle(parent))
-    assert [(each.circle, each.delegates) for each in found.seats] == [(new, [ben.id, ana.id])]
-    assert found.applicants == []
+    parent_circle = cy.call(api.GetCircle(parent))
+    assert [(seat.circle, seat.delegates) for seat in parent_circle.seats] == [
+        (new, [ben.id, ana.id])
+    ]
+    assert parent_circle.applicants == []
     with refused("has moved"):
         ana.call(api.Join(parent, street))
 
@@ -296,15 +298,15 @@ def test_a_seat_keeps_its_voter_and_returns_when_a_continuation_is_undone(trio: 
     answer(ana, ben.call(api.PassDown(question)).id, "agree")
 
     ana.call(api.RemoveForGood(street, [ben.id]))
-    assert "ask-seat" in [each.code for each in ana.call(api.GetCircle(street)).notes]
+    assert "ask-seat" in [note.code for note in ana.call(api.GetCircle(street)).notes]
     ana.call(api.Join(parent, street))
     assert "seat removes Ben" in text_of(cy.get(f"/circles/{segment_of(parent)}/minutes"))
     with refused("To confirm it"):
         cy.call(api.Admit(parent, everybody=True))
     cy.call(api.Admit(parent, [ana.id]))
-    found = cy.call(api.GetCircle(parent))
-    assert [(each.circle, each.delegates) for each in found.seats] == [(street, [ana.id])]
-    assert found.applicants == []
+    parent_circle = cy.call(api.GetCircle(parent))
+    assert [(seat.circle, seat.delegates) for seat in parent_circle.seats] == [(street, [ana.id])]
+    assert parent_circle.applicants == []
     assert "because your seat moved" in text_of(ben.get("/activity"))
     assert answer(ana, ana.call(api.PassDown(question)).id, "agree").messages
 

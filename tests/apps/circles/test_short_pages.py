@@ -17,8 +17,8 @@ def test_the_plus_menus_only_create_and_the_rest_is_on_the_page() -> None:
             "/private": ["/groups"],
         }.items():
             menu, _, rest = ana.get(page).text.partition("plus-menu")[2].partition("</details>")
-            assert [each for each in links if f'href="{each}"' in menu] == []
-            assert [each for each in links if f'href="{each}"' in rest] == links
+            assert [link for link in links if f'href="{link}"' in menu] == []
+            assert [link for link in links if f'href="{link}"' in rest] == links
 
 
 def test_a_deadline_and_a_replaced_pin_are_in_sight() -> None:

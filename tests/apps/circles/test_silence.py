@@ -64,12 +64,12 @@ def test_results_and_balances_stay_while_texts_vanish(monkeypatch: pytest.Monkey
         pages = path_of(root), circle_path(key), poll_path(question), "/activity", SEARCH
         for peer in ana, dee, new:
             assert (poll(peer, question).state, verdict(peer, question)) == ("checked", result)
-            shown = " ".join(text_of(peer.get(path)) for path in pages)
-            assert "Early words" in shown
-            assert "Secret words" in shown
-            assert "At least 3 people" in shown
+            text = " ".join(text_of(peer.get(path)) for path in pages)
+            assert "Early words" in text
+            assert "Secret words" in text
+            assert "At least 3 people" in text
             statement = accounts(peer, "statement", account)
             assert statement["account"]["balances"][dee.id] == "3"
-            assert "Rude" not in f"{shown} {statement}"
-            assert [each["id"] for each in accounts(peer, "list")] == [account]
-            assert {each.id for each in peer.call(api.ListPolls(circle=key))} <= {question}
+            assert "Rude" not in f"{text} {statement}"
+            assert [listed["id"] for listed in accounts(peer, "list")] == [account]
+            assert {listed.id for listed in peer.call(api.ListPolls(circle=key))} <= {question}

@@ -13,7 +13,7 @@ SHIFTS = ("Baar 3.1.2071 10-12 = 2", "Grill 3.1.2071 12-14", "Baar 10.1.2071 10-
 
 
 def slots(peer: RunningPeer, key: str) -> list[tuple[str, int]]:
-    return [(each.label.partition(",")[0], each.total) for each in poll(peer, key).options]
+    return [(option.label.partition(",")[0], option.total) for option in poll(peer, key).options]
 
 
 def event_ids(peer: RunningPeer, key: str) -> list[str]:

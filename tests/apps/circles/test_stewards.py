@@ -23,8 +23,8 @@ def news(peer: RunningPeer) -> str:
 
 
 def unfollow(peer: RunningPeer, *others: RunningPeer) -> None:
-    for each in others:
-        peer.publish({"type": "contact", "contact": each.id, "following": False})
+    for other in others:
+        peer.publish({"type": "contact", "contact": other.id, "following": False})
 
 
 def test_a_new_member_gets_the_question_of_somebody_who_left(trio: Trio) -> None:
@@ -38,7 +38,7 @@ def test_a_new_member_gets_the_question_of_somebody_who_left(trio: Trio) -> None
     until(lambda: circle(ana, key).members == [ana.id])
     cy.call(api.Join(key))
     ana.call(api.Admit(key, [cy.id]))
-    assert [each.id for each in cy.call(api.ListPolls())] == [question]
+    assert [listed.id for listed in cy.call(api.ListPolls())] == [question]
 
 
 def test_an_heir_who_has_left_learns_of_it_and_hands_back(trio: Trio) -> None:
@@ -63,13 +63,13 @@ def test_a_hand_over_warns_if_the_heir_may_not_know_posters(trio: Trio) -> None:
     ana, ben, cy = trio
     key = found_circle(ana, ben, cy)
     warning = "may have to update"
-    bens, cys = (f"{circle_path(key)}/members/{segment_of(each.id)}" for each in (ben, cy))
+    bens, cys = (f"{circle_path(key)}/members/{segment_of(member.id)}" for member in (ben, cy))
     assert warning not in ana.get(bens).text
     last = ana.call(api.Change(key, "Mill Road")).messages[-1]
     poster: JsonValue = {"id": ana.id, "until": 2**42, "room": ana.id, "token": ""}
     ana.publish({"type": "circle", "circle": key, "after": last, "poster": poster})
     cy.publish({"type": "circle-member", "circle": key, "door": False})
-    assert [warning in ana.get(each).text for each in (bens, cys)] == [True, False]
+    assert [warning in ana.get(path).text for path in (bens, cys)] == [True, False]
     assert warning in ana.get("/recovery/move").text
     assert warning in ana.run("identity", "move", "--dry-run").stdout
     assert warning in ana.run("circle", "hand-over", key, ben.id).stderr
@@ -92,7 +92,7 @@ def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:
     cy.call(api.Admit(village, everybody=True))
     cy.call(api.NameDeputy(village, ana.id))
     new = ana.call(api.Continue(village)).id
-    until(lambda: [each.delegates for each in circle(cy, new).seats] == [[ana.id, ben.id]])
+    until(lambda: [seat.delegates for seat in circle(cy, new).seats] == [[ana.id, ben.id]])
 
 
 def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:
@@ -102,7 +102,7 @@ def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:
     new.publish(encode_move(ana.id, new.id))
     assert circle(ben, key).notes == []
     ben.call("social.answerMove", ana.id, new.id, "accept")
-    assert [each.code for each in circle(ben, key).notes] == ["steward-moved", "deputy-continues"]
+    assert [note.code for note in circle(ben, key).notes] == ["steward-moved", "deputy-continues"]
     assert "Continue as deputy" in text_of(ben.get(circle_path(key)))
 
 
@@ -149,17 +149,17 @@ def test_the_new_circle_leads_to_what_goes_on_in_the_old(trio: Trio) -> None:
         assert "Asked again: Trees" in ben.run("circle", "continue", "mill").stderr
         new = circle(ben, "mill").id
         until(lambda: circle(cy, new).role == "member")
-        waiting = {each.id for each in cy.call(api.ListPolls("waiting"))}
-        assert waiting == {poll(cy, each).replaced_by for each in (rota, vote)}
+        waiting = {question.id for question in cy.call(api.ListPolls("waiting"))}
+        assert waiting == {poll(cy, question).replaced_by for question in (rota, vote)}
         page = text_of(cy.get(circle_path(new)))
-        assert all(each in page for each in ("Watering", "Gate", "Picnic", "Bins on Monday"))
+        assert all(title in page for title in ("Watering", "Gate", "Picnic", "Bins on Monday"))
         assert "Ask again" not in page
         assert "was yours" not in news(cy)
         answer(ben, poll(cy, rota).replaced_by or "", 1)
         assert news(cy).count("Ben took a slot that was yours") == 1
         again = poll(cy, cy.call(api.AskAgain(rota, zone="UTC")).id)
         assert again.circle == new
-        assert len({each.start_ms for each in (*again.options, *poll(cy, rota).options)}) == 4
+        assert len({option.start_ms for option in (*again.options, *poll(cy, rota).options)}) == 4
 
 
 def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
@@ -169,8 +169,8 @@ def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
     page = text_of(ben.get(f"{circle_path(key)}/invite"))
     assert "does not follow the founder. Send them a link to the circle" in page
     assert "Make a link" in page
-    for words in "does not follow the founder", f"lichen circle invite {key[:9]}":
-        with refused(words):
+    for reason in "does not follow the founder", f"lichen circle invite {key[:9]}":
+        with refused(reason):
             ben.call(api.Invite(key, [cy.id]))
 
 

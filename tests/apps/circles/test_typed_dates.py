@@ -156,7 +156,7 @@ def test_every_number_is_used_or_reported_and_a_weekday_matches(
             assert not re.search(r"\d[:/-]\d|\dh", typed), option
             continue
         assert weekday in (None, dt.date.fromisoformat(read[1]).weekday()), option
-        unused = [int(each) for each in re.findall(r"\d+", read[0])]
+        unused = [int(digits) for digits in re.findall(r"\d+", read[0])]
         for number in sorted(map(int, re.findall(r"\d+", typed)), reverse=True):
             used = number if number in unused else (number + 12) % 24
             assert used in unused, option
@@ -169,7 +169,7 @@ def test_every_number_is_used_or_reported_and_a_weekday_matches(
 def test_a_heading_says_whether_a_column_counts_people(heading: str, is_questioned: bool) -> None:
     rows = [f"Job\tDate\tTime\t{heading}", "Bar\t16/1/2027\t10-12\t4", "Gate\t16/1/2027\t10-12\t5"]
     notices = Reader(ZONE, NOW_MS).read_slots(rows).notices
-    assert ["“4” is read as the number of people" in each for each in notices] == [
+    assert ["“4” is read as the number of people" in notice for notice in notices] == [
         True
     ] * is_questioned
 

@@ -109,9 +109,11 @@ def test_the_largest_close_fits_into_a_group_message(trio: Trio) -> None:
     group = until(lambda: poll(ana, key).answers and ana.call(api.GetCircle(circle)).group)
     tally = queries.tally_of(ana._service.peer_for("circles"), key)
     assert tally is not None
-    (given,) = tally.count.answers
+    (template,) = tally.count.answers
     answers = [
-        replace(given, statement=replace(given.statement, key=msg_id_from_bytes(bytes([n]) * 32)))
+        replace(
+            template, statement=replace(template.statement, key=msg_id_from_bytes(bytes([n]) * 32))
+        )
         for n in range(200)
     ]
     close = content.encode_close(tally.poll, circle, answers, [99_999] * len(dates) * 2)
@@ -161,20 +163,20 @@ def test_an_empty_place_is_not_the_public(trio: Trio, place: str) -> None:
 
 def test_the_result_of_a_closer_who_forks_is_kept_and_marked(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one = writer(1)
+        original = writer(1)
         other = writer(1)
         details = {"type": "chooseOne", "choices": ["Red", "Blue"]}
-        for choice, branch in enumerate((one, other)):
+        for choice, branch in enumerate((original, other)):
             key = branch.write(type="poll", title="Paint", details=details)
             mark = branch.write(type="position", root=key, details=details | {"choice": choice})
             totals = [1 - choice, choice]
             branch.write(type="poll-close", root=key, counted=mark[1:21], totals=totals)
-        await site.receive(one)
+        await site.receive(original)
         proof = other.messages[1]
         await site.service.context.ingest([RawMessage(proof.author, proof.sequence, proof.data)])
-        found = await site.call("polls.get", key)
-        assert (found["state"], found["verdict"]["choices"]) == ("checked", [0])
-        assert "forked" in [each["code"] for each in found["notes"]]
+        question = await site.call("polls.get", key)
+        assert (question["state"], question["verdict"]["choices"]) == ("checked", [0])
+        assert "forked" in [note["code"] for note in question["notes"]]
         assert "have split in two" in (await site.get(f"/questions/{segment_of(key)}")).text
 
     visit(scene)
@@ -194,7 +196,7 @@ def test_circles_of_others_appear_when_the_oldest_messages_are_indexed(
     with monkeypatch.context() as patch:
         patch.setattr(Views, "folded", newest_only)
         assert ben.call(api.ListCircles(others=True)) == []
-    assert [each.id for each in ben.call(api.ListCircles(others=True))] == [key]
+    assert [listed.id for listed in ben.call(api.ListCircles(others=True))] == [key]
 
 
 def test_circles_of_others_change_with_follows_and_blocks(trio: Trio) -> None:

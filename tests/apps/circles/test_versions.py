@@ -44,9 +44,11 @@ def with_dates(log: StatementLog, old: Poll, *dates: str, **members: Any) -> Pol
 
 
 def silence(log: StatementLog, *statements: Statement) -> None:
-    for each in statements:
-        rest = {name: value for name, value in each.content.items() if name != "title"}
-        log.statements[log.statements.index(each)] = replace(each, content=rest, is_silenced=True)
+    for statement in statements:
+        rest = {name: value for name, value in statement.content.items() if name != "title"}
+        log.statements[log.statements.index(statement)] = replace(
+            statement, content=rest, is_silenced=True
+        )
 
 
 def test_answers_follow_their_dates_through_a_chain(log: StatementLog, circle: MsgId) -> None:
@@ -59,7 +61,7 @@ def test_answers_follow_their_dates_through_a_chain(log: StatementLog, circle: M
     log.answer(first, DEE, 1)
     tally = log.tally(first)
     assert (tally.poll, tally.count.totals) == (third, (1, 2, 1, 0, 0, 1))
-    unseen = {each.author: each.unseen for each in tally.count.answers}
+    unseen = {answer.author: answer.unseen for answer in tally.count.answers}
     assert unseen == {BEN: (0,), CY: (2,), DEE: (0,)}
 
     log.close(third)
@@ -109,10 +111,10 @@ def test_answers_serve_no_other_question(
     log: StatementLog, circle: MsgId, members: dict[str, Any]
 ) -> None:
     old = log.ask("date", circle, [SATURDAY], asker=BEN)
-    given = log.answer(old, DEE, 0)
+    answer = log.answer(old, DEE, 0)
     new = with_dates(log, old, SATURDAY, **members)
     assert (log.tally(old).poll, log.tally(new).count.answers) == (old, ())
-    log.close(new, listed=[given], totals=[1, 0])
+    log.close(new, listed=[answer], totals=[1, 0])
     assert log.tally(new).state == "reported"
 
 
@@ -121,14 +123,14 @@ def test_a_poll_is_replaced_once_and_not_after_its_close(log: StatementLog) -> N
     log.answer(old, BEN, 0)
     new = with_dates(log, old, SATURDAY, SUNDAY)
     log.close(new)
-    for each in old, new:
-        assert not log.tally(with_dates(log, each, *DATES)).count.answers
+    for version in old, new:
+        assert not log.tally(with_dates(log, version, *DATES)).count.answers
 
 
 @pytest.mark.parametrize("replaced", [[0], [1, 0]])
 def test_polls_in_a_cycle_stand_alone(log: StatementLog, replaced: list[int]) -> None:
-    polls = [log.ask("date", None, DATES, replaces=message_id(each)) for each in replaced]
-    assert [log.tally(each).poll for each in polls] == polls
+    polls = [log.ask("date", None, DATES, replaces=message_id(number)) for number in replaced]
+    assert [log.tally(poll).poll for poll in polls] == polls
 
 
 def test_a_steward_cannot_change_the_steps(log: StatementLog, circle: MsgId) -> None:
@@ -202,7 +204,9 @@ def test_only_the_asker_corrects_and_the_original_is_decided(
     log.write(BEN, {"type": "poll-change", "root": poll.key, "title": [], "closesAt": 7, "body": 1})
     tally = log.tally(poll)
     assert (tally.text.title, tally.title, tally.body) == ("Well?", "A ladder?", "")
-    seen = {each.author: corrections.earlier_text(tally, each) for each in tally.count.answers}
+    seen = {
+        answer.author: corrections.earlier_text(tally, answer) for answer in tally.count.answers
+    }
     assert seen == {CY: poll.text, DEE: content.Text(first, "A ladder?", "Soon"), ANA: None}
 
 
@@ -248,13 +252,13 @@ def test_a_steward_withdraws_for_a_former_member(log: StatementLog, circle: MsgI
 def test_a_silenced_answer_counts_only_in_a_close() -> None:
     log = StatementLog(GROUP)
     poll = log.ask("date", None, [SATURDAY])
-    given = log.write(BEN, content.encode_answer(poll, Vote((0,)), reason="Rude"))
+    answer = log.write(BEN, content.encode_answer(poll, Vote((0,)), reason="Rude"))
     changes = encode_change(poll, body="Rude"), encode_withdrawal(poll)
-    silence(log, given, *(log.write(ANA, each) for each in changes))
-    log.close(poll, BEN, [given])
+    silence(log, answer, *(log.write(ANA, change) for change in changes))
+    log.close(poll, BEN, [answer])
     tally = log.tally(poll)
     assert (tally.messages.answers, tally.correction, tally.withdrawal) == ((), None, None)
-    silence(log, log.close(poll, listed=[given], totals=[1, 0]))
+    silence(log, log.close(poll, listed=[answer], totals=[1, 0]))
     tally = log.tally(poll)
     assert (tally.state, tally.count.answers[0].reason) == ("checked", "")
 
@@ -304,8 +308,11 @@ def test_a_shift_locks_at_its_start(log: StatementLog, circle: MsgId) -> None:
     given_up = log.withdraw(poll, BEN, starts[0])
     log.answer(poll, CY, 0, 1, at_ms=starts[0])
     tally = log.tally(poll)
-    assert {each.author: rota.slots_of(each) for each in tally.count.answers} == {BEN: {0}, CY: {1}}
-    assert [rota.next_shift(tally, BEN, each) for each in starts] == [0, None]
+    assert {answer.author: rota.slots_of(answer) for answer in tally.count.answers} == {
+        BEN: {0},
+        CY: {1},
+    }
+    assert [rota.next_shift(tally, BEN, start_ms) for start_ms in starts] == [0, None]
     removal = log.enter(circle, ANA, remove=[CY])
     freed = {cause.key: slots for cause, slots in rota.releases(log.tally(poll))}
     assert freed == {given_up.key: {1}, removal: {1}}

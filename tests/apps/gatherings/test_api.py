@@ -24,8 +24,8 @@ REFUSED = [
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
     async def scene(site: Any) -> None:
         before = site.own_messages()
-        for method, members, word in REFUSED:
-            with pytest.raises(ApiError, match=word) as caught:
+        for method, members, reason in REFUSED:
+            with pytest.raises(ApiError, match=reason) as caught:
                 await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
         assert site.own_messages() == before
@@ -36,13 +36,13 @@ def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
 def test_loose_forms_are_accepted(visit: Any) -> None:
     async def scene(site: Any) -> None:
         client = OfflineClient(site.service)
-        given = {**SWAP, "location": 42, "end": None, "dryRun": 0, "unknown": []}
-        key = (await site.call("gatherings.create", given))["id"]
+        request = {**SWAP, "location": 42, "end": None, "dryRun": 0, "unknown": []}
+        key = (await site.call("gatherings.create", request))["id"]
         for attending in (0, 1, None):
             await site.call("gatherings.attend", {"id": key, "attending": attending})
             assert (await api.Get(key).call(client)).is_attending is bool(attending)
         for limit, locations in ((-1, []), (10**6, ["42"])):
             listed = api.List(limit=limit).stream(client)
-            assert [each.location async for each in listed] == locations
+            assert [gathering.location async for gathering in listed] == locations
 
     visit(scene)

@@ -22,10 +22,10 @@ def pair() -> Iterator[list[RunningPeer]]:
         yield running
 
 
-def decide(pair: list[RunningPeer], date: str, zone: str = "Berlin", **place: object) -> MsgId:
+def decide(pair: list[RunningPeer], date: str, zone: str = "Berlin", **audience: object) -> MsgId:
     """Let Ana ask for one date outside circles, and close once Ben has said yes."""
     ana, ben = pair
-    key = ask(ana, None, "date", date, zone=zone, **place)
+    key = ask(ana, None, "date", date, zone=zone, **audience)
     answer(ben, key, 0)
     ana.call(circles.ClosePoll(key, anyway=True))
     return key
@@ -53,33 +53,44 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
         ana.call(api.Create(poll=key))
     ana.call(circles.WriteOutcome(key, choices=[1]))
 
-    one = by_form(ana, key)
+    gathering = by_form(ana, key)
     date = poll(ana, key).options[1]
-    assert (one.title, one.start_ms, one.end_ms) == ("Quinces", date.start_ms, date.end_ms)
-    assert (one.circle, one.group) == (circle, ana.call(circles.GetCircle(circle)).group)
-    assert (one.attendee_count, one.said_yes) == (1, [ben.id])
-    page = ben.get(path_of(one.id))
+    assert (gathering.title, gathering.start_ms, gathering.end_ms) == (
+        "Quinces",
+        date.start_ms,
+        date.end_ms,
+    )
+    assert (gathering.circle, gathering.group) == (
+        circle,
+        ana.call(circles.GetCircle(circle)).group,
+    )
+    assert (gathering.attendee_count, gathering.said_yes) == (1, [ben.id])
+    page = ben.get(path_of(gathering.id))
     question = ben.get(poll_path(key)).text
     assert "You said yes to this date" in text_of(page)
     assert poll_path(key) in page.text
-    assert path_of(one.id) in question
+    assert path_of(gathering.id) in question
     assert "/gatherings/compose" not in question
     assert "announced a gathering" in text_of(ben.get("/activity"))
     assert "announced a gathering" not in text_of(ana.get("/activity"))
-    for path in ("/gatherings?list=attending", path_of(one.id), f"/circles/{segment_of(circle)}"):
+    for path in (
+        "/gatherings?list=attending",
+        path_of(gathering.id),
+        f"/circles/{segment_of(circle)}",
+    ):
         assert "2 going" in text_of(ben.get(path))
-    assert [each.id for each in ben.call(api.Reminders("week"))] == [one.id]
-    assert "VALARM" in "".join(ben.call(api.Calendar(one.id)))
+    assert [reminder.id for reminder in ben.call(api.Reminders("week"))] == [gathering.id]
+    assert "VALARM" in "".join(ben.call(api.Calendar(gathering.id)))
 
-    ana.call(api.Edit(one.id, start="in 4 days 11:00"))
-    assert ben.call(api.Get(one.id)).said_yes == []
+    ana.call(api.Edit(gathering.id, start="in 4 days 11:00"))
+    assert ben.call(api.Get(gathering.id)).said_yes == []
     assert "changed the time of a gathering" in text_of(ben.get("/activity"))
     assert ben.call(api.Reminders()) == []
-    ana.call(api.Edit(one.id, start="in 4 days 10:00"))
-    assert ana.call(api.Get(one.id)).said_yes == [ben.id]
+    ana.call(api.Edit(gathering.id, start="in 4 days 10:00"))
+    assert ana.call(api.Get(gathering.id)).said_yes == [ben.id]
 
-    in_group = by_form(ana, decide(pair, "2071-05-17", group=one.group))
-    assert (in_group.group, in_group.circle, in_group.said_yes) == (one.group, None, [ben.id])
+    in_group = by_form(ana, decide(pair, "2071-05-17", group=gathering.group))
+    assert (in_group.group, in_group.circle, in_group.said_yes) == (gathering.group, None, [ben.id])
     with refused("not asked in that circle"):
         ana.call(api.Create(poll=in_group.poll, circle=circle))
     public = ana.publish({"type": "gathering", "poll": in_group.poll}).key
@@ -87,7 +98,7 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
     assert poll(ana, str(in_group.poll)).gatherings == [in_group.id]
 
     ben.call(circles.Leave(circle))
-    until(lambda: not ana.call(api.Get(one.id)).said_yes)
+    until(lambda: not ana.call(api.Get(gathering.id)).said_yes)
 
 
 def test_settling_a_tie_again_moves_its_gathering(pair: list[RunningPeer]) -> None:
@@ -99,24 +110,27 @@ def test_settling_a_tie_again_moves_its_gathering(pair: list[RunningPeer]) -> No
     own = ana.call(api.Create(poll=key, start="2072-05-17 14:00", end="2072-05-17 15:00")).id
     elsewhen = ana.call(api.Create(poll=key, start="2072-06-01 14:00")).id
     strangers = ben.call(api.Create(poll=key)).id
-    before = [ana.call(api.Get(each)) for each in (own, elsewhen, strangers)]
+    before = [ana.call(api.Get(gathering_id)) for gathering_id in (own, elsewhen, strangers)]
 
     ana.call(circles.WriteOutcome(key, choices=[1]))
-    one, *others = (ana.call(api.Get(each.id)) for each in before)
-    assert (one.start_ms, one.end_ms) == (before[0].start_ms + DAY_MS, before[0].end_ms + DAY_MS)
+    moved, *others = (ana.call(api.Get(gathering.id)) for gathering in before)
+    assert (moved.start_ms, moved.end_ms) == (
+        before[0].start_ms + DAY_MS,
+        before[0].end_ms + DAY_MS,
+    )
     assert others == before[1:]
     ana.post(poll_path(key), {"act": "outcome", "choice": "2"})
-    one = ben.call(api.Get(own))
+    moved = ben.call(api.Get(own))
     date = poll(ben, key).options[2]
-    assert (one.start_ms, one.end_ms, one.said_yes) == (date.start_ms, date.end_ms, [ben.id])
+    assert (moved.start_ms, moved.end_ms, moved.said_yes) == (date.start_ms, date.end_ms, [ben.id])
 
 
 def test_a_whole_day_stays_one_until_it_gets_a_time(pair: list[RunningPeer]) -> None:
     ana, ben = pair
     key = decide(pair, "2071-09-06", "Santiago")  # its midnight is skipped
-    made = ana.run("gathering", "new", "--poll", key[:12])
-    assert "When: Sunday, September 6, 2071 (America/Santiago)" in made.stderr
-    gathering = made.stdout.strip()
+    printed = ana.run("gathering", "new", "--poll", key[:12])
+    assert "When: Sunday, September 6, 2071 (America/Santiago)" in printed.stderr
+    gathering = printed.stdout.strip()
     days = "DTSTART;VALUE=DATE:20710906\r\nDTEND;VALUE=DATE:20710907"
     assert days in "".join(ben.call(api.Calendar(attending=True)))
     ana.call(api.Edit(gathering, start="2071-09-06 14:00"))
@@ -136,8 +150,8 @@ def test_nobody_is_expected_by_another_host(pair: list[RunningPeer]) -> None:
     key = ask(ana, None, "date", "2071-05-17")
     answer(ana, key, 0)
     ana.call(circles.ClosePoll(key, anyway=True))
-    one = ben.call(api.Get(ben.call(api.Create(poll=key)).id))
-    assert (one.poll, one.said_yes) == (key, [])
+    gathering = ben.call(api.Get(ben.call(api.Create(poll=key)).id))
+    assert (gathering.poll, gathering.said_yes) == (key, [])
 
 
 def test_the_date_of_a_conversation_is_not_published(pair: list[RunningPeer]) -> None:

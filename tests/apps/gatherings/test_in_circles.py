@@ -66,16 +66,16 @@ def test_a_gathering_belongs_to_a_circle_of_its_host_and_readers(visit: Play, wr
             {"circle": public, "recps": [group]},
             {"circle": [lane]},
         ]
-        made = await site.service.context.publish([{"type": "gathering", **w} for w in wrong])
+        published = await site.service.context.publish([{"type": "gathering", **w} for w in wrong])
         await site.receive(anna, bert, cleo)
 
         for which in ("upcoming", "newest"):
             listed = await titles(site, f"/gatherings?list={which}&circle={segment_of(lane)}")
             assert listed == ["former"]
         assert f'href="/circles/{segment_of(lane)}"' in (await site.get(path_of(former))).text
-        for key in (other, *(each.key for each in made)):
-            one = await site.call("gatherings.get", {"id": key})
-            assert (one["circle"], one["circleName"]) == (None, "")
+        for key in (other, *(message.key for message in published)):
+            gathering = await site.call("gatherings.get", {"id": key})
+            assert (gathering["circle"], gathering["circleName"]) == (None, "")
         with pytest.raises(ApiError, match="Only members"):
             await create(site, circle=lane)
         assert (await site.post("/gatherings/compose", {"circle": lane})).status_code == 403
@@ -92,8 +92,8 @@ def test_a_circle_is_found_by_name_or_id(visit: Play) -> None:
             key = await create(site, circle=typed)
             assert (await site.call("gatherings.get", {"id": key}))["circle"] == lane
         before = site.own_messages()
-        for typed, said in (("Choir", "Several"), ("Mill", "no such"), ("", "no such")):
-            with pytest.raises(ApiError, match=said):
+        for typed, reason in (("Choir", "Several"), ("Mill", "no such"), ("", "no such")):
+            with pytest.raises(ApiError, match=reason):
                 await create(site, circle=typed)
         assert site.own_messages() == before
         await site.call("publish", {"type": "circle-member", "circle": lane, "joined": False})
@@ -140,13 +140,18 @@ def test_lists_merge_public_and_private_gatherings(visit: Play) -> None:
                 start = f"{year}-05-1{n // 2} 10:00"
                 await create(site, start=start, circle=kin if n % 3 else None)
         for which in ("upcoming", "attending", "past", "newest"):
-            whole = [each async for each in api.List(which).stream(OfflineClient(site.service))]
+            whole = [
+                gathering async for gathering in api.List(which).stream(OfflineClient(site.service))
+            ]
             paged: list[api.Gathering] = []
             for _ in whole:
                 request = api.List(which, 1, paged[-1].id if paged else None)
-                paged += [each async for each in request.stream(OfflineClient(site.service))]
+                paged += [
+                    gathering async for gathering in request.stream(OfflineClient(site.service))
+                ]
             order = [
-                each.received_no if which == "newest" else each.start_ms or 0 for each in whole
+                gathering.received_no if which == "newest" else gathering.start_ms or 0
+                for gathering in whole
             ]
             assert (len(whole), paged) == (12 if which == "newest" else 6, whole)
             assert order == sorted(order, reverse=which in {"past", "newest"})
@@ -167,11 +172,11 @@ def test_a_private_gathering_is_shown_to_the_owner_alone(visit: Play) -> None:
         await site.post(f"{path}/attend", {"answer": "yes"})
         log = site.service.store.log
         written = [log.at(site.own, n + 1).data for n in range(count, log.received(site.own))]
-        assert [b'.box2"' in each for each in written] == [True] * 4
+        assert [b'.box2"' in data for data in written] == [True] * 4
 
         await site.post("/gatherings/calendar", {"lead": "week"})
-        for each in ("/gatherings", path, f"{path}/edit"):
-            page = await site.get(each)
+        for page_path in ("/gatherings", path, f"{path}/edit"):
+            page = await site.get(page_path)
             assert "Quince supper" in page.text
             assert re.search("Private</span>|Only .?Kin.? can read this", page.text)
             assert page.headers["cache-control"] == "no-store"
@@ -179,8 +184,12 @@ def test_a_private_gathering_is_shown_to_the_owner_alone(visit: Play) -> None:
         (due,) = await site.call("gatherings.reminders", {"dismiss": True})
         assert await site.call("gatherings.reminders") == []
         assert str(due["startMs"]) not in str(site.service.store.local.settings())
-        for each in ("/gatherings/all.ics", "/gatherings/attending.ics", f"{path}/gathering.ics"):
-            file = await site.get(each)
+        for file_path in (
+            "/gatherings/all.ics",
+            "/gatherings/attending.ics",
+            f"{path}/gathering.ics",
+        ):
+            file = await site.get(file_path)
             assert "SUMMARY:Quince supper\r\nCLASS:PRIVATE\r\n" in file.text
             assert file.headers["cache-control"] == "no-store"
 
@@ -192,15 +201,15 @@ def test_a_private_gathering_is_shown_to_the_owner_alone(visit: Play) -> None:
         public, private = ({"authorization": f"Bearer {token}"} for token in tokens)
         site.browser.cookies.clear()
         assert len(feeds) == 2
-        for page in [await site.get(each) for each in feeds] + [
+        for page in [await site.get(feed_path) for feed_path in feeds] + [
             await site.get(f"/gatherings.json?list={which}", public)
             for which in ("upcoming", "attending", "newest")
         ]:
             assert ("Seed swap" in page.text, "Quince" in page.text) == (True, False)
         in_circle = f"/gatherings.json?circle={segment_of(kin)}"
-        for each in (f"{path}.json", f"{path}/edit.json", in_circle):
-            assert (await site.get(each, public)).status_code in {403, 404}
-            assert "Quince" in (await site.get(each, private)).text
+        for json_path in (f"{path}.json", f"{path}/edit.json", in_circle):
+            assert (await site.get(json_path, public)).status_code in {403, 404}
+            assert "Quince" in (await site.get(json_path, private)).text
         assert (await site.browser.post("/api/v1/gatherings.list", headers=public)).is_client_error
 
     visit(scene)
@@ -239,8 +248,8 @@ def test_the_longest_private_description_is_published(visit: Play) -> None:
 def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
     async def scene(site: Any) -> None:
         async def parts(circle: Any) -> list[Any]:
-            shown = await circle_parts(Visit(peer, words_for("en"), 5e9), circle)
-            return [each for each in shown if each.template == "gatherings/circle.html"]
+            all_parts = await circle_parts(Visit(peer, words_for("en"), 5e9), circle)
+            return [part for part in all_parts if part.template == "gatherings/circle.html"]
 
         peer = site.service.peer_for("gatherings")
         (composer,) = APP.composers
@@ -254,22 +263,22 @@ def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
             chosen = {**SUPPER, "circle": key, "zone": "Asia/Tokyo"}
             page = (await site.post(composer.path, chosen)).text
             form = dict(re.findall(r'<input[^>]* name="([^"]+)" value="([^"]*)"', page))
-            shown = {**chosen, "start": "2131-05-17 18:30"}
-            assert (form | shown, len(site.own_messages())) == (form, count)
+            expected = {**chosen, "start": "2131-05-17 18:30"}
+            assert (form | expected, len(site.own_messages())) == (form, count)
             assert readers in page
             await site.post("/gatherings/new", form)
             await create(site, circle=key, start="2021-05-17 10:00")
             (part,) = await parts(circle)
-            assert [each.zone for each in part.data["gatherings"]] == ["Asia/Tokyo"]
+            assert [gathering.zone for gathering in part.data["gatherings"]] == ["Asia/Tokyo"]
 
     visit(scene)
 
 
 def test_members_of_a_private_circle_meet(tmp_path: Any) -> None:
     with peers(3) as (ana, bo, cy):
-        made: Any = ana.call("groups.create", {"name": "Kin"})
-        group = made["id"]
-        recps = {"recps": [made["id"]]}
+        created: Any = ana.call("groups.create", {"name": "Kin"})
+        group = created["id"]
+        recps = {"recps": [created["id"]]}
         kin = ana.publish({"type": "circle", "name": "Kin", **recps}).key
         (tmp_path / "hall.png").write_bytes(png())
         new = ("Supper", "--start", SUPPER["start"], "--picture", str(tmp_path / "hall.png"))
@@ -290,10 +299,14 @@ def test_members_of_a_private_circle_meet(tmp_path: Any) -> None:
             ana.call(api.Edit(key, title="Late supper"))
         cy.publish({"type": "about", "about": key, "title": "Off", "attendee": {"link": cy.id}})
         for member in (ana, bo):
-            (one,) = member.call(api.List(circle=kin))
-            assert (one.title, one.location, one.attendee_count) == ("Late supper", "Yard", 2)
+            (gathering,) = member.call(api.List(circle=kin))
+            assert (gathering.title, gathering.location, gathering.attendee_count) == (
+                "Late supper",
+                "Yard",
+                2,
+            )
         assert cy.call(api.List("newest")) == []
-        thread = f'href="/groups/{segment_of(made["root"])}/thread/{segment_of(key)}"'
+        thread = f'href="/groups/{segment_of(created["root"])}/thread/{segment_of(key)}"'
         assert thread in bo.get(path_of(key)).text
 
         bo.call("groups.leave", {"group": group})

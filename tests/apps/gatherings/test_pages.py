@@ -28,8 +28,8 @@ def announce(host: Any, title: str, start: Any, **more: Any) -> Any:
 
 
 def fields_in(page: Any) -> dict[str, str]:
-    found = re.findall(r'<input[^>]* name="([^"]+)" value="([^"]*)"', page.text)
-    return {name: html.unescape(value) for name, value in found}
+    fields = re.findall(r'<input[^>]* name="([^"]+)" value="([^"]*)"', page.text)
+    return {name: html.unescape(value) for name, value in fields}
 
 
 async def listed(site: Any, which: str) -> list[str]:
@@ -55,19 +55,19 @@ def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, wri
         bert.write(type="about", about=key, attendee={"link": bert.id})
         bert.write(type="about", about=key, attendee={"link": anna.id, "remove": True})
         await site.receive(bert, anna)
-        one = await site.call("gatherings.get", {"id": key})
-        assert (one["title"], one["endMs"]) == ("Moved", None)
-        assert one["hostVersion"]["startMs"] == start["epoch"]
+        gathering = await site.call("gatherings.get", {"id": key})
+        assert (gathering["title"], gathering["endMs"]) == ("Moved", None)
+        assert gathering["hostVersion"]["startMs"] == start["epoch"]
         assert "Place given by the organiser: <bdi>Hall" in (await site.get(path_of(key))).text
-        assert one["editors"] == one["attendees"] == [bert.id]
+        assert gathering["editors"] == gathering["attendees"] == [bert.id]
         assert (await listed(site, "upcoming"), await listed(site, "past")) == ([], ["Moved"])
 
         await site.call("gatherings.edit", {"id": key, "title": "Mine"})
         assert await listed(site, "past") == ["Mine"], "a date in the future wins nothing"
         await site.call("social.block", {"id": bert.id})
-        one = await site.call("gatherings.get", {"id": key})
-        assert (one["location"], one["endMs"]) == ("Hall", end["epoch"])
-        assert (one["attendees"], one["attendeeCount"]) == ([], 0)
+        gathering = await site.call("gatherings.get", {"id": key})
+        assert (gathering["location"], gathering["endMs"]) == ("Hall", end["epoch"])
+        assert (gathering["attendees"], gathering["attendeeCount"]) == ([], 0)
         assert await listed(site, "upcoming") == ["Mine"]
         await site.call("social.block", {"id": anna.id})
         assert await listed(site, "newest") == []
@@ -105,7 +105,7 @@ def test_lists_have_each_gathering_once_and_in_order(visit: Visit, writer: Any) 
 
 def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        for name, text, said in (
+        for name, text, reason in (
             ("title", " \u202e", "needs a title"),
             ("title", "x" * 201, "more than 200"),
             ("start", "", "needs a start"),
@@ -116,7 +116,7 @@ def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> N
         ):
             page = await site.post("/gatherings/new", {**SWAP, "location": '"<', name: text})
             assert (page.status_code, fields_in(page)["location"]) == (400, '"<')
-            assert said in page.text
+            assert reason in page.text
         with pytest.raises(ApiError, match="cannot have recipients"):
             await site.call("gatherings.create", {**SWAP, "recps": [site.own]})
         assert site.own_messages() == []
@@ -132,8 +132,12 @@ def test_sending_again_makes_one_gathering(visit: Visit, monkeypatch: pytest.Mon
     async def scene(site: Any) -> None:
         monkeypatch.setattr(Peer, "publish", fail_once)
         sent = [await site.post("/gatherings/new", {**SWAP, "once": "a"}) for _ in range(3)]
-        assert [each.status_code for each in sent] == [400, 303, 303]
-        assert [each["type"] for each in site.own_messages()] == ["gathering", "about", "about"]
+        assert [response.status_code for response in sent] == [400, 303, 303]
+        assert [content["type"] for content in site.own_messages()] == [
+            "gathering",
+            "about",
+            "about",
+        ]
 
     visit(scene)
 
@@ -163,8 +167,8 @@ def test_an_old_form_does_not_undo_other_changes(visit: Visit) -> None:
         form = fields_in(await site.get(path))
         assert (form["end"], form["zone"]) == ("2131-06-01 12:30", "Asia/Tokyo")
         await site.post(path, {**form, "end": "", "location": ""})
-        one = await site.call("gatherings.get", {"id": key})
-        assert (one["endMs"], one["location"]) == (None, "")
+        gathering = await site.call("gatherings.get", {"id": key})
+        assert (gathering["endMs"], gathering["location"]) == (None, "")
 
     visit(scene)
 
@@ -221,10 +225,10 @@ def test_a_calendar_app_reads_the_feeds_by_their_tokens(visit: Visit, writer: An
         await site.receive(anna)
         await site.call("gatherings.create", SWAP)
         page = (await site.get("/gatherings/calendar")).text
-        mine, every = re.findall(r'value="(http[^"]+token=[^"]+)"', page)
+        attending, every = re.findall(r'value="(http[^"]+token=[^"]+)"', page)
         site.browser.cookies.clear()
         assert (await site.get(every.partition("?")[0])).status_code == 401
-        assert (await site.get(mine)).text.count("BEGIN:VEVENT") == 1
+        assert (await site.get(attending)).text.count("BEGIN:VEVENT") == 1
         feed = await site.get(every)
         assert feed.headers["content-type"] == "text/calendar; charset=utf-8"
         assert max(map(len, feed.content.split(b"\r\n"))) <= 75

@@ -105,15 +105,17 @@ def test_methods_warn_of_a_second_reading(visit: Callable[[Any], None]) -> None:
     async def scene(site: Any) -> None:
         call = OfflineClient(site.service).call
         doubtful = "9 Jan 2071 3:30"
-        made = await call("gatherings.create", {"title": "Swap", "zone": "UTC", "start": doubtful})
-        edited = await call("gatherings.edit", {"id": made["id"], "start": "2071-01-09 15:30"})
+        created = await call(
+            "gatherings.create", {"title": "Swap", "zone": "UTC", "start": doubtful}
+        )
+        edited = await call("gatherings.edit", {"id": created["id"], "start": "2071-01-09 15:30"})
         question = {"kind": "proposal", "title": "Bins?", "zone": "UTC"}
-        asked = await call("polls.ask", {**question, "until": "8 Jan 2071"})
-        changed = await call("polls.change", {"id": asked["id"], "until": doubtful, "zone": "UTC"})
+        poll = await call("polls.ask", {**question, "until": "8 Jan 2071"})
+        changed = await call("polls.change", {"id": poll["id"], "until": doubtful, "zone": "UTC"})
         late = await call("polls.ask", {**question, "until": doubtful})
-        assert edited["notices"] == asked["notices"] == []
-        for each in made, changed, late:
-            (notice,) = each["notices"]
+        assert edited["notices"] == poll["notices"] == []
+        for response in created, changed, late:
+            (notice,) = response["notices"]
             assert "read as “2071-01-09 03:30”. If you mean “2071-01-09 15:30”" in notice
 
     visit(scene)

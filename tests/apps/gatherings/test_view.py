@@ -16,7 +16,7 @@ FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]
 PLAIN: list[Any] = [None, True, "", "a\0", "b", -1, 2e12, 1e300, [], blob_id_from_bytes(bytes(32))]
 VALUES = [
     *PLAIN,
-    *(dict.fromkeys(("epoch", "tz", "link", "name"), each) for each in PLAIN),
+    *(dict.fromkeys(("epoch", "tz", "link", "name"), value) for value in PLAIN),
     *({"link": feed, "remove": is_removed} for feed in FEEDS for is_removed in (True, False)),
 ]
 MEMBERS = ("title", "location", "description", "startDateTime", "endDateTime", "image", "attendee")

@@ -37,7 +37,7 @@ def test_everything_about_it_stays_among_its_recipients() -> None:
             ben.call(api.Edit(key, location="Yard")),
             ana.call(api.Cancel(key)),
         ):
-            assert [each["recps"] for each in published.contents] == [readers]
+            assert [content["recps"] for content in published.contents] == [readers]
         with refused("too long"):
             ben.call(api.Edit(key, description="x" * 6500))
         seen = ana.call(api.Get(key))

@@ -39,9 +39,9 @@ class Project:
 
     def pack(self, *revisions: str) -> bytes:
         """Return the objects of the working copy as a pack."""
-        asked = "".join(f"{each}\n" for each in revisions).encode()
+        stdin = "".join(f"{revision}\n" for revision in revisions).encode()
         return self.work.run(
-            "git", "pack-objects", "--revs", "--thin", "--stdout", data=asked
+            "git", "pack-objects", "--revs", "--thin", "--stdout", data=stdin
         ).stdout
 
     async def push_as(
@@ -75,11 +75,11 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Aw
         site: Any, files: Mapping[str, str | bytes] | None = None, name: str = "notes", **more: Any
     ) -> Project:
         repo = await create_repo(site.service.peer_for("git"), name, **more)
-        made = Project(site, repo, Work(tmp_path / f"work-{next(numbers)}", {}).init())
+        git_project = Project(site, repo, Work(tmp_path / f"work-{next(numbers)}", {}).init())
         if files:
-            made.work.commit("Begin", files)
-            await made.push()
-        return made
+            git_project.work.commit("Begin", files)
+            await git_project.push()
+        return git_project
 
     return make
 

@@ -23,8 +23,8 @@ REFUSED = [
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
     async def scene(site: Any) -> None:
         before = site.own_messages()
-        for method, members, word in REFUSED:
-            with pytest.raises(ApiError, match=word) as caught:
+        for method, members, reason in REFUSED:
+            with pytest.raises(ApiError, match=reason) as caught:
                 await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
         assert site.own_messages() == before
@@ -70,8 +70,8 @@ def test_loose_forms_are_accepted(visit: Any, project: Any) -> None:
         assert list(await site.call("git.issues.edit", change)) == ["id"]
         assert await site.call("git.issues.edit", change) == {"already": True}
         listed = client.source("git.issues.list", {"repo": repo, "state": "closed", "limit": "1"})
-        assert [each["title"] async for each in listed] == ["404"]
-        issue, event = [each async for each in issues.Read(key).stream(client)]
+        assert [issue["title"] async for issue in listed] == ["404"]
+        issue, event = [entry async for entry in issues.Read(key).stream(client)]
         assert (issue.labels, issue.revisions, event.change.open) == (["bug"], [], False)
 
     visit(scene)

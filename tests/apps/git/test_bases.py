@@ -23,39 +23,39 @@ COMMIT = "1" * 40
 
 def test_a_renamed_base_is_shown_with_its_remedy(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        start = made.work.refs()[MAIN]
-        own_commit = made.work.commit("Own")
-        await made.push({"refs/for/main": own_commit})
-        key, commit = await offer(made, writer(1))
+        git_project = await project(site, {"a": "1"})
+        start = git_project.work.refs()[MAIN]
+        own_commit = git_project.work.commit("Own")
+        await git_project.push({"refs/for/main": own_commit})
+        key, commit = await offer(git_project, writer(1))
         await site.call("git.issues.comment", {"id": key, "verdict": "approve"})
-        await made.push({MAIN: None})  # the branch of the own request becomes the default
-        await made.push({TRUNK: start}, options={"head": "trunk"})
+        await git_project.push({MAIN: None})  # the branch of the own request becomes the default
+        await git_project.push({TRUNK: start}, options={"head": "trunk"})
 
         with pytest.raises(ApiError, match="no branch main") as refusal:
             await site.call("git.pulls.merge", {"id": key})
         assert f"pr edit {key[:9]} --base" in refusal.value.hint
         for name in ("refs/for/main", "refs/for/trunk"):
             with pytest.raises(ApiError, match="no branch main") as refusal:
-                await made.push({name: own_commit})
+                await git_project.push({name: own_commit})
             assert "--base" in refusal.value.hint
         path = issue_path(key)
         for page in (path, f"{path}/files"):
             assert "Choose another base" in (await site.get(page)).text
         assert "Merge revision" not in (await site.get(path)).text
-        assert "Needs another base" in (await site.get(f"{repo_path(made.repo)}/pulls")).text
+        assert "Needs another base" in (await site.get(f"{repo_path(git_project.repo)}/pulls")).text
 
         for base in ("main2", "", "--all\0"):
             with pytest.raises(ApiError, match="no branch"):
                 await site.call("git.issues.edit", {"id": key, "base": base})
         assert (await site.post(f"{path}/change", {"base": "trunk"})).status_code == 303
         assert await site.call("git.issues.edit", {"id": key, "base": TRUNK}) == {"already": True}
-        assert (await issue_of(made, key)).reviews == {}
+        assert (await issue_of(git_project, key)).reviews == {}
         assert "for an earlier base" in (await site.get(path)).text
         assert (await site.call("git.pulls.merge", {"id": key}))["refs"] == {TRUNK: commit}
-        assert (await issue_of(made, key)).pull.base == "trunk"
+        assert (await issue_of(git_project, key)).pull.base == "trunk"
         assert (await site.get(path)).text.count("Base branch:") == 1
-        await made.push({LOWER: start})
+        await git_project.push({LOWER: start})
         with pytest.raises(ApiError, match="already merged"):
             await site.call("git.issues.edit", {"id": key, "base": "lower"})
 
@@ -66,16 +66,16 @@ def test_nobody_reviews_or_merges_for_a_base_they_have_not_seen(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        await made.push({LOWER: made.work.refs()[MAIN]})
+        git_project = await project(site, {"a": "1"})
+        await git_project.push({LOWER: git_project.work.refs()[MAIN]})
         author = writer(1)
-        key, commit = await offer(made, author, "lower")
+        key, commit = await offer(git_project, author, "lower")
         path = issue_path(key)
         await site.call("git.issues.comment", {"id": key, "verdict": "approve"})
         terms = (await site.get(f"{path}.json")).json()["terms"]
-        await change_as(made, writer(2), key, base="main")
-        assert made.peer.id in (await issue_of(made, key)).reviews
-        await change_as(made, author, key, base="main")
+        await change_as(git_project, writer(2), key, base="main")
+        assert git_project.peer.id in (await issue_of(git_project, key)).reviews
+        await change_as(git_project, author, key, base="main")
 
         with pytest.raises(ApiError, match="base is now main") as refusal:
             await site.call("git.pulls.merge", {"id": key})
@@ -94,9 +94,9 @@ def test_a_change_of_the_base_says_that_reviews_are_void(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        await made.push({LOWER: made.work.refs()[MAIN]})
-        key, _commit = await offer(made, writer(1))
+        git_project = await project(site, {"a": "1"})
+        await git_project.push({LOWER: git_project.work.refs()[MAIN]})
+        key, _commit = await offer(git_project, writer(1))
         assert "notes" not in await site.call("git.issues.edit", {"id": key, "base": "lower"})
         await site.call("git.issues.comment", {"id": key, "verdict": "approve"})
         edited = await site.call("git.issues.edit", {"id": key, "base": "main"})
@@ -122,18 +122,18 @@ def test_pushes_to_the_first_base_never_become_revisions(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
+        git_project = await project(site, {"a": "1"})
         author = writer(1)
-        await made.push({LOWER: made.work.refs()[MAIN]})
-        commit = made.work.commit("Offer")
-        await made.push_as(author, {MAIN: commit})
-        repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+        await git_project.push({LOWER: git_project.work.refs()[MAIN]})
+        commit = git_project.work.commit("Offer")
+        await git_project.push_as(author, {MAIN: commit})
+        repos = dict.fromkeys(("project", "head_repo"), git_project.repo.id)
         key = author.write(type="pull-request", branch="main", head_branch="main", **repos)
         await site.receive(author)
-        await change_as(made, author, key, base="lower")
-        made.work.git("reset", "--hard", "HEAD~")
-        await made.push({MAIN: made.work.commit("Unrelated")})
-        revisions = await pulls.revisions(made.peer, await issue_of(made, key))
+        await change_as(git_project, author, key, base="lower")
+        git_project.work.git("reset", "--hard", "HEAD~")
+        await git_project.push({MAIN: git_project.work.commit("Unrelated")})
+        revisions = await pulls.revisions(git_project.peer, await issue_of(git_project, key))
         assert [revision.commit for revision in revisions] == [commit]
 
     visit(scene)
@@ -153,15 +153,15 @@ def test_without_its_base_a_request_is_merged_in_the_default_branch(
     visit: Any, project: Any, writer: Any, pushes: Any, base: str
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        await made.push({LOWER: made.work.commit("Lower")})
-        key, upper = await offer(made, writer(1), "lower")
+        git_project = await project(site, {"a": "1"})
+        await git_project.push({LOWER: git_project.work.commit("Lower")})
+        key, upper = await offer(git_project, writer(1), "lower")
         for refs in pushes:
-            assert (await issue_of(made, key)).state == "open"
-            push = await made.push({name: value and upper for name, value in refs.items()})
-            is_stranded = LOWER in refs and (await issue_of(made, key)).state == "open"
+            assert (await issue_of(git_project, key)).state == "open"
+            push = await git_project.push({name: value and upper for name, value in refs.items()})
+            is_stranded = LOWER in refs and (await issue_of(git_project, key)).state == "open"
             assert any(key[:9] in note and "--base" in note for note in push.notes) == is_stranded
-        issue = await issue_of(made, key)
+        issue = await issue_of(git_project, key)
         assert (issue.state, issue.pull.base) == ("merged", base)
         assert ">offer<" in (await site.get(f"{issue_path(key)}/files")).text
 
@@ -172,14 +172,14 @@ def test_a_rename_merges_no_request_for_an_old_commit(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        start = made.work.refs()[MAIN]
+        git_project = await project(site, {"a": "1"})
+        start = git_project.work.refs()[MAIN]
         author = writer(1)
-        repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+        repos = dict.fromkeys(("project", "head_repo"), git_project.repo.id)
         key = author.write(type="pull-request", branch="none", head_commit=start, **repos)
         await site.receive(author)
-        await made.push({TRUNK: start, MAIN: None})
-        assert (await issue_of(made, key)).state == "open"
+        await git_project.push({TRUNK: start, MAIN: None})
+        assert (await issue_of(git_project, key)).state == "open"
 
     visit(scene)
 

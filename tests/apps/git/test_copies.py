@@ -15,11 +15,11 @@ GUIDES = Path(__file__).resolve().parents[3] / "docs" / "guides"
 WAIT_S = 60
 
 
-def meet(one: Any, other: Any) -> None:
+def meet(peer: Any, other: Any) -> None:
     """Connect two peers, and wait until each has the other's feed."""
-    one.connect(other.address)
-    one.wait_for({other.feed: other.received(other.feed)})
-    other.wait_for({one.feed: one.received(one.feed)})
+    peer.connect(other.address)
+    peer.wait_for({other.feed: other.received(other.feed)})
+    other.wait_for({peer.feed: peer.received(peer.feed)})
 
 
 class Team:
@@ -146,8 +146,8 @@ def test_a_stranger_clones_by_the_guides(start_peer: Any, tmp_path: Path) -> Non
     }
 
     def run(work: Work, line: str) -> None:
-        words = [values.get(word, word) for word in shlex.split(line, comments=True)]
-        done = work.run("lichen", *words[1:])
+        args = [values.get(arg, arg) for arg in shlex.split(line, comments=True)]
+        done = work.run("lichen", *args[1:])
         assert done.returncode == 0, (line, done.stderr)
 
     run(team.owners, f"lichen mirror add {team.kim.feed}")

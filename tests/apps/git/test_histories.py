@@ -88,14 +88,20 @@ class World:
 
     def messages(self, viewer: str, kind: str) -> list[Any]:
         known = (
-            each for feed, last in self.has[viewer].items() for each in self.feeds[feed][:last]
+            message
+            for feed, last in self.has[viewer].items()
+            for message in self.feeds[feed][:last]
         )
-        return [each for each in known if each[-1]["type"] == kind]
+        return [message for message in known if message[-1]["type"] == kind]
 
     def team(self, viewer: str) -> teams.Team:
         def lists_of(feed: str) -> dict[str, MaintainerList]:
-            found = (each for each in self.messages(viewer, "git-maintainers") if each[1] == feed)
-            return {each[0]: parse_maintainers(each[-1]) for each in found}
+            lists = (
+                message
+                for message in self.messages(viewer, "git-maintainers")
+                if message[1] == feed
+            )
+            return {message[0]: parse_maintainers(message[-1]) for message in lists}
 
         if viewer == self.older:
             last = [MaintainerList(), *lists_of(FOUNDER).values()][-1]
@@ -105,14 +111,18 @@ class World:
 
     async def mirror(self, viewer: str, team: teams.Team | None = None) -> Mirror:
         unknown = {"echo": None, "applied": None, "team": None} if viewer == self.older else {}
-        found = self.messages(viewer, "git-update")
-        updates = [parse_update(*each[:-1], each[-1] | unknown) for each in found]
+        messages = self.messages(viewer, "git-update")
+        updates = [parse_update(*message[:-1], message[-1] | unknown) for message in messages]
         trust = teams.trust_in(team or self.team(viewer), MaintainerList(), lambda _feed: False)
         history = history_of(trust, updates)
-        missing = {key for each in updates for key in each.needs} - {each.key for each in updates}
+        missing = {key for update in updates for key in update.needs} - {
+            update.key for update in updates
+        }
         lacking = rules.built_on(history.updates, missing)
-        here = (each for each in updates if each.key not in lacking or each.author == viewer)
-        tips = (sha for each in here for sha in each.refs.values())
+        here = (
+            update for update in updates if update.key not in lacking or update.author == viewer
+        )
+        tips = (sha for update in here for sha in update.refs.values())
         whole = {sha: "commit" for tip in tips for sha in self.commits_of(tip)}
         resolved = await RefResolver(Path(), Record(whole=whole)).decide([history])
         refs = {name: claim.sha for name, claim in resolved.chosen.items()}
@@ -124,25 +134,25 @@ class World:
             return
         mirror = await self.mirror(viewer)
         resolved = mirror.resolved
-        announced = [each.other for each in (*resolved.conflicts, *resolved.unmerged)]
+        announced = [conflict.other for conflict in (*resolved.conflicts, *resolved.unmerged)]
         announced += resolved.late.values()
         main = self.commits_of(mirror.refs.get(MAIN))
-        shown = main.union(*(self.commits_of(claim.sha) for claim in announced))
+        visible = main.union(*(self.commits_of(claim.sha) for claim in announced))
         if may_undo:
-            self.expected[viewer] &= shown
+            self.expected[viewer] &= visible
         # An older program does not say which list it knew, so its proposals carry no warning.
         undone = [self.undoing.get(key, ()) for key in mirror.trust.lists]
         for claim in resolved.proposals.values():
-            if claim.author == self.older or any(claim.author in each for each in undone):
-                self.expected[viewer] -= self.commits_of(claim.sha) - shown
-        lost = self.expected[viewer] - shown - self.asked
+            if claim.author == self.older or any(claim.author in feeds for feeds in undone):
+                self.expected[viewer] -= self.commits_of(claim.sha) - visible
+        lost = self.expected[viewer] - visible - self.asked
         lost -= {
             sha for feed, sha in self.overlooked if feed in (self.older, *mirror.trust.released)
         }
         # While earlier messages are on their way, one of them may have the conflict's branch.
         has = self.has[viewer]
         needed = (self.known_at[feed, last] for feed, last in has.items() if last)
-        if all(has[feed] >= last for each in needed for feed, last in each.items()):
+        if all(has[feed] >= last for clock in needed for feed, last in clock.items()):
             assert not lost, "\n".join([*self.story, f"{name(viewer)} lost {[*map(name, lost)]}"])
         self.expected[viewer] |= main
 
@@ -169,7 +179,7 @@ class World:
         tip = mirror.refs.get(MAIN)
         base = pushable_refs(mirror, author).get(MAIN)
         losers = [*resolved.conflicts, *resolved.unmerged]
-        offered = [each.sha for each in resolved.proposals.values() if each.name == MAIN]
+        offered = [claim.sha for claim in resolved.proposals.values() if claim.name == MAIN]
         ahead = [sha for sha in offered if base is None or base in self.ancestors[sha]]
         dice = self.rng.random()
         if dice < 0.05 and losers:
@@ -179,7 +189,7 @@ class World:
         if dice < 0.12 and base:
             older = self.rng.choice(sorted(self.ancestors[base]))
             sha = self.rng.choice([older, self.commit(older)])
-        elif dice < 0.2 and (others := [*offered, *(each.other.sha for each in losers)]):
+        elif dice < 0.2 and (others := [*offered, *(conflict.other.sha for conflict in losers)]):
             sha = self.commit(base, self.rng.choice(others))
         elif dice < 0.6 and ahead:
             sha = self.rng.choice(ahead)
@@ -207,7 +217,7 @@ class World:
         self.send(author, push)
         for claim in mirror.lineage[-1].claims if author == self.older else ():
             if claim.author == author or claim.author not in mirror.trust.counted:
-                self.overlooked.update((claim.author, each) for each in self.commits_of(claim.sha))
+                self.overlooked.update((claim.author, sha) for sha in self.commits_of(claim.sha))
         await self.judge(author)
 
     def choose_change(self, team: teams.Team) -> Change:
@@ -230,20 +240,22 @@ class World:
         if team.owner != author:
             return
         change = change or self.choose_change(team)
-        given = teams.next_list(team, change, self.has[author].__getitem__)
-        if not teams.is_new(team, given):
+        new_list = teams.next_list(team, change, self.has[author].__getitem__)
+        if not teams.is_new(team, new_list):
             return
         before = await self.mirror(author)
-        after = await self.mirror(author, teams.team_after(team, given))
+        after = await self.mirror(author, teams.team_after(team, new_list))
         refs, members = echo_of(Effects(before, after, []))
         if refs:
             self.send(author, Push(after, Path(), refs, members=members, is_echo=True))
-        key = self.publish(author, encode_maintainers(REPO.id, given))
-        is_raised = after.trust.threshold != before.trust.threshold and not given.until
-        if given.cancel or is_raised or (change.remove and not given.until):
+        key = self.publish(author, encode_maintainers(REPO.id, new_list))
+        is_raised = after.trust.threshold != before.trust.threshold and not new_list.until
+        if new_list.cancel or is_raised or (change.remove and not new_list.until):
             self.undoing[key] = PEOPLE if is_raised else [*change.remove, *change.cancel]
-        told = replace(change, add=[*map(name, change.add)], remove=[*map(name, change.remove)])
-        self.story.append(f"{name(author)}: {told}")
+        with_names = replace(
+            change, add=[*map(name, change.add)], remove=[*map(name, change.remove)]
+        )
+        self.story.append(f"{name(author)}: {with_names}")
         is_larger = not {*before.trust.counted}.issuperset(after.trust.counted)
         is_lower = after.trust.threshold < before.trust.threshold
         if not (key in self.undoing or is_larger or is_lower or before.resolved.conflicts):
@@ -257,7 +269,7 @@ class World:
             self.has[viewer][feed] = sequence
             self.story.append(f"  {name(viewer)} gets {name(feed)}{sequence}")
             # A hand-over lets in the lists that the new owner has written since.
-            known = {each[0] for each in self.messages(viewer, "git-maintainers")}
+            known = {message[0] for message in self.messages(viewer, "git-maintainers")}
             waited = "owner" in content and not known.isdisjoint(self.undoing)
             await self.judge(viewer, may_undo=key in self.undoing or waited)
 
@@ -279,8 +291,10 @@ class World:
             await (self.change if is_owner and rng.random() < 0.6 else self.push)(person)
         for person in PEOPLE:
             await self.sync(person)
-        mirrors = [await self.mirror(each) for each in PEOPLE if each != self.older]
-        assert all(each.refs == mirrors[0].refs and not each.resolved.behind for each in mirrors)
+        mirrors = [await self.mirror(person) for person in PEOPLE if person != self.older]
+        assert all(
+            mirror.refs == mirrors[0].refs and not mirror.resolved.behind for mirror in mirrors
+        )
         await self.republish(mirrors[0].trust.owner)
 
     async def republish(self, owner: str) -> None:
@@ -294,12 +308,14 @@ class World:
         assert after.resolved == before.resolved
 
         trust = after.trust
-        updates = [each for each in after.lineage[-1].updates if each.author in trust.counted]
-        (update,) = [each for each in updates if stand_ins.is_valid_republication(each, trust)]
+        updates = [update for update in after.lineage[-1].updates if update.author in trust.counted]
+        (update,) = [
+            candidate for candidate in updates if stand_ins.is_valid_republication(candidate, trust)
+        ]
         described = stand_ins.parse_stand_ins(files)
         republication = stand_ins.read_republication(update, described, trust)
         history = history_of(trust, stand_ins.with_stand_ins(updates, republication, {}))
-        tips = (sha for each in updates for sha in each.refs.values())
+        tips = (sha for update in updates for sha in update.refs.values())
         whole = {sha: "commit" for tip in tips for sha in self.commits_of(tip)}
         whole |= dict.fromkeys(map(bytes.decode, reached), "commit")
         resolved = await RefResolver(Path(), Record(whole=whole)).decide([history])

@@ -20,21 +20,21 @@ MAIN = "refs/heads/main"
 FIX = "refs/heads/fix"
 
 
-def request(made: Any, **more: Any) -> dict[str, Any]:
-    repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+def request(git_project: Any, **more: Any) -> dict[str, Any]:
+    repos = dict.fromkeys(("project", "head_repo"), git_project.repo.id)
     return {"type": "pull-request", "branch": "main", "head_branch": "fix", **repos, **more}
 
 
 def test_a_backdated_push_is_a_new_revision(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        first = made.work.commit("Good", {"a\\b": "1"})
-        await made.push_as(other, {FIX: first})
-        key = other.add(request(made), 1.71e12).key
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        first = git_project.work.commit("Good", {"a\\b": "1"})
+        await git_project.push_as(other, {FIX: first})
+        key = other.add(request(git_project), 1.71e12).key
         await site.receive(other)
         review = {"id": key, "verdict": "approve", "path": "a\\x5cb", "line": 1}
         await site.call("git.issues.comment", review)
-        await made.push_as(other, {FIX: made.work.commit("Other")})
+        await git_project.push_as(other, {FIX: git_project.work.commit("Other")})
         for revision in ("", "1"):
             with pytest.raises(ApiError, match="newer revision"):
                 await site.call("git.pulls.merge", {"id": key, "revision": revision})
@@ -47,34 +47,36 @@ def test_a_backdated_push_is_a_new_revision(visit: Any, project: Any, writer: An
 
 def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        work = made.work
-        old = other.write(request(made, head_branch="main", head_commit=work.refs()[MAIN]))
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        work = git_project.work
+        old = other.write(request(git_project, head_branch="main", head_commit=work.refs()[MAIN]))
         left = work.commit("Left", {"b": "1"})
         work.git("reset", "--hard", "HEAD~")
         right = work.commit("Right", {"c": "1"})
         work.git("merge", left)
         undoing = work.git("commit-tree", "-m", "Undo", "-p", left, "-p", right, f"{left}^{{tree}}")
-        key = other.write(request(made))
-        await made.push_as(other, {FIX: undoing})
-        await made.push()
-        assert (await queries.open_issue(made.peer, old)).state == "open"
+        key = other.write(request(git_project))
+        await git_project.push_as(other, {FIX: undoing})
+        await git_project.push()
+        assert (await queries.open_issue(git_project.peer, old)).state == "open"
         with pytest.raises(ApiError, match="several merge bases"):
             await site.call("git.pulls.merge", {"id": key})
-        assert (await made.mirror()).refs == work.refs()
+        assert (await git_project.mirror()).refs == work.refs()
 
     visit(scene)
 
 
 def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        await made.change(add=[other.id])
-        push = await made.push({"refs/for/main": made.work.commit("Offer")})
-        await made.push_as(other, {min(push.refs): made.work.commit("Theirs")})
-        made.work.git("reset", "--hard", "HEAD~")
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        await git_project.change(add=[other.id])
+        push = await git_project.push({"refs/for/main": git_project.work.commit("Offer")})
+        await git_project.push_as(other, {min(push.refs): git_project.work.commit("Theirs")})
+        git_project.work.git("reset", "--hard", "HEAD~")
         with pytest.raises(ApiError, match="in the meantime"):
-            await made.push({"refs/for/main": made.work.commit("More")}, options={"title": "Offer"})
+            await git_project.push(
+                {"refs/for/main": git_project.work.commit("More")}, options={"title": "Offer"}
+            )
 
     visit(scene)
 
@@ -95,16 +97,23 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
     names += ["labels", "assignees", "object", "open", "refs", "commits", "name", "expression"]
 
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        await made.change(add=[other.id])
-        await made.peer.publish([{"type": "contact", "contact": other.id, "following": True}])
-        root = repo_path(made.repo)
-        key = other.write(request(made, head_branch="--all\0"))
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        await git_project.change(add=[other.id])
+        await git_project.peer.publish(
+            [{"type": "contact", "contact": other.id, "following": True}]
+        )
+        root = repo_path(git_project.repo)
+        key = other.write(request(git_project, head_branch="--all\0"))
         for number, odd in enumerate((None, 1e300, "\ud800\0/", [[]], {"a": {}})):
             members: dict[str, Any] = dict.fromkeys(names, odd)
             item = {**members, "link": key}
             file = {"link": blob_id_from_bytes(bytes(32)), "name": odd, "query": {"unbox": odd}}
-            members |= {"repo": made.repo.id, "issue": key, "issues": [odd, item], "vote": item}
+            members |= {
+                "repo": git_project.repo.id,
+                "issue": key,
+                "issues": [odd, item],
+                "vote": item,
+            }
             members |= {"tag": f"v{number}", "commit": "1" * 40, "mentions": [odd, file]}
             for kind in ("pull-request", "post", "issue-edit", "vote", "git-release", "git-update"):
                 other.write(type=kind, **members)
@@ -113,11 +122,11 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
         tabs = (f"{root}/{tab}" for tab in ("pulls", "pulls.json", "releases", "activity"))
         for path in ("/", issue_path(key), f"{issue_path(key)}/files", *tabs):
             assert (await site.get(path)).status_code == 200, path
-        assert (await made.push({MAIN: made.work.commit("Next")})).published
-        (reply,) = await made.peer.publish(
-            [{"type": "post", "text": "Between us", "root": key, "recps": [made.peer.id]}]
+        assert (await git_project.push({MAIN: git_project.work.commit("Next")})).published
+        (reply,) = await git_project.peer.publish(
+            [{"type": "post", "text": "Between us", "root": key, "recps": [git_project.peer.id]}]
         )
-        assert path_of_message(made.peer, made.peer.private.get(reply.key)) is None
+        assert path_of_message(git_project.peer, git_project.peer.private.get(reply.key)) is None
 
     visit(scene)
 
@@ -126,15 +135,20 @@ def test_a_public_token_does_not_undo_a_private_block(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        await made.push_as(other, {FIX: made.work.commit("Fix")})
-        assert other.id in (await made.mirror()).resolved.pushed
-        block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
-        await made.peer.publish([block])
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        await git_project.push_as(other, {FIX: git_project.work.commit("Fix")})
+        assert other.id in (await git_project.mirror()).resolved.pushed
+        block = {
+            "type": "contact",
+            "contact": other.id,
+            "blocking": True,
+            "recps": [git_project.peer.id],
+        }
+        await git_project.peer.publish([block])
         await site.receive()
-        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
+        while git_project.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
-        seen = await open_mirror(PublicScriptPeer(site.service, APP), made.repo)
+        seen = await open_mirror(PublicScriptPeer(site.service, APP), git_project.repo)
         assert other.id not in seen.resolved.pushed
 
     visit(scene)

@@ -14,34 +14,34 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.node.errors import ApiError
 
 
-async def missing_of(made: Any, kind: str) -> list[Any]:
-    await queries.folded(made.peer)
-    return missing.missing_in(made.peer, made.repo, kind)
+async def missing_of(git_project: Any, kind: str) -> list[Any]:
+    await queries.folded(git_project.peer)
+    return missing.missing_in(git_project.peer, git_project.repo, kind)
 
 
 def test_only_maintainers_references_count(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
+        git_project = await project(site, {"a": "1"})
         elsewhere = await project(site, name="other")
         maintainer, stranger, liar = (writer(number) for number in (1, 2, 3))
-        await made.change(add=[maintainer.id])
+        await git_project.change(add=[maintainer.id])
         issue, old, made_up = (
-            stranger.write(type="issue", project=made.repo.id, text=title) for title in "ABC"
+            stranger.write(type="issue", project=git_project.repo.id, text=title) for title in "ABC"
         )
         origin = {"issueAuthor": stranger.id, "issueType": "issue"}
-        maintainer.write(type="post", text="Seen", repo=made.repo.id, issue=issue, **origin)
-        liar.write(type="post", text="Look", repo=made.repo.id, issue=made_up, **origin)
+        maintainer.write(type="post", text="Seen", repo=git_project.repo.id, issue=issue, **origin)
+        liar.write(type="post", text="Look", repo=git_project.repo.id, issue=made_up, **origin)
         odd = {"link": old, "open": False, "merged": True, "issueAuthor": [], "issueType": {}}
-        await made.push_as(maintainer, {}, packs=[], issues=[odd, 3, {"link": "x"}])
+        await git_project.push_as(maintainer, {}, packs=[], issues=[odd, 3, {"link": "x"}])
         await site.receive(liar)
 
-        assert [(one.id, one.author) for one in await missing_of(made, "issue")] == [
-            (issue, stranger.id)
-        ]
-        (pull,) = await missing_of(made, "pull-request")
+        assert [
+            (absent.id, absent.author) for absent in await missing_of(git_project, "issue")
+        ] == [(issue, stranger.id)]
+        (pull,) = await missing_of(git_project, "pull-request")
         assert (pull.id, pull.author, pull.state) == (old, None, "merged")
         assert await missing_of(elsewhere, "issue") == []
-        root = repo_path(made.repo)
+        root = repo_path(git_project.repo)
         assert f'name="who" value="{stranger.id}"' in (await site.get(f"{root}/issues")).text
         open_list = (await site.get(f"{root}/pulls")).text
         assert "1 closed one is missing here" in open_list
@@ -49,26 +49,30 @@ def test_only_maintainers_references_count(visit: Any, project: Any, writer: Any
         assert "for the id of its author" in (await site.get(f"{root}/pulls?state=closed")).text
         for text, hint in ((issue, "mirror add"), (old[:8], "Ask them"), (made_up, "Check the id")):
             with pytest.raises(ApiError) as error:
-                await queries.open_issue(made.peer, text)
+                await queries.open_issue(git_project.peer, text)
             assert hint in error.value.hint
 
-        await made.peer.publish([{"type": "contact", "contact": stranger.id, "blocking": True}])
+        await git_project.peer.publish(
+            [{"type": "contact", "contact": stranger.id, "blocking": True}]
+        )
         await site.receive()
-        while made.peer.relation(stranger.id) != -1:  # noqa: ASYNC110 (there is no event for it)
+        while git_project.peer.relation(stranger.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
-        assert await missing_of(made, "issue") == []
+        assert await missing_of(git_project, "issue") == []
 
     visit(scene)
 
 
 def test_a_private_repository_lists_them_too(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, recps=[])
+        git_project = await project(site, recps=[])
         stranger = writer(1)
         key = stranger.write(type="issue")
-        comment = {"type": "post", "text": "Seen", "repo": made.repo.id, "issue": key}
-        await made.peer.publish([{**comment, "issueAuthor": stranger.id, "recps": [made.peer.id]}])
-        assert [one.author for one in await missing_of(made, "issue")] == [stranger.id]
+        comment = {"type": "post", "text": "Seen", "repo": git_project.repo.id, "issue": key}
+        await git_project.peer.publish(
+            [{**comment, "issueAuthor": stranger.id, "recps": [git_project.peer.id]}]
+        )
+        assert [absent.author for absent in await missing_of(git_project, "issue")] == [stranger.id]
 
     visit(scene)
 
@@ -105,9 +109,9 @@ def test_one_step_fetches_a_strangers_merged_request(start_peer: Any, tmp_path: 
     assert listed("--state", "all", "--json").stdout == b""
     counted = listed()
     assert (counted.stdout, b"1 closed one is missing here" in counted.stderr) == (b"", True)
-    shown = listed("--state", "closed")
-    assert absent["id"][:9] in shown.stdout.decode()
-    assert f"lichen mirror add {stranger.feed}" in shown.stderr.decode()
+    printed = listed("--state", "closed")
+    assert absent["id"][:9] in printed.stdout.decode()
+    assert f"lichen mirror add {stranger.feed}" in printed.stderr.decode()
     assert b"Unknown" in members.run("lichen", "git", "issue", "list", url).stdout
     assert member.received(stranger.feed) == 0
 

@@ -19,11 +19,11 @@ MAIN = "refs/heads/main"
 NO_KEY = "a key that you do not have"
 
 
-def meet(one: Any, other: Any) -> None:
+def meet(peer: Any, other: Any) -> None:
     """Connect two peers, and wait until each has the other's feed."""
-    one.connect(other.address)
-    one.wait_for({other.feed: other.received(other.feed)})
-    other.wait_for({one.feed: one.received(one.feed)})
+    peer.connect(other.address)
+    peer.wait_for({other.feed: other.received(other.feed)})
+    other.wait_for({peer.feed: peer.received(peer.feed)})
 
 
 def invite(inviter: Any, newcomer: Any, circle_id: str) -> None:
@@ -102,30 +102,34 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
     assert sync(removeds, url)[0] == 3
 
 
-async def state_of(made: Any) -> tuple[bool, str]:
-    mirror = await made.mirror()
-    return is_complete(made.peer, mirror), " ".join(warnings_of(made.peer, mirror))
+async def state_of(git_project: Any) -> tuple[bool, str]:
+    mirror = await git_project.mirror()
+    return is_complete(git_project.peer, mirror), " ".join(warnings_of(git_project.peer, mirror))
 
 
 def test_a_push_tells_of_another_that_is_missing(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id, cleo.id])
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id, cleo.id])
         ben.write(type="post", text="Hello")
         await site.receive(ben)
-        ben.write(type="git-update", repo=made.repo.id, refs={"refs/heads/side": None})
-        await made.push_as(cleo, {MAIN: made.work.commit("Next")}, applied={mark_of(ben.id): 2})
-        is_whole, warnings = await state_of(made)
+        ben.write(type="git-update", repo=git_project.repo.id, refs={"refs/heads/side": None})
+        await git_project.push_as(
+            cleo, {MAIN: git_project.work.commit("Next")}, applied={mark_of(ben.id): 2}
+        )
+        is_whole, warnings = await state_of(git_project)
         assert (is_whole, f"lichen mirror add {ben.id} &&" in warnings) == (False, True)
-        assert "Branches may be out of date" in (await site.get(repo_path(made.repo))).text
+        assert "Branches may be out of date" in (await site.get(repo_path(git_project.repo))).text
 
         # A fork inherits the branches.
-        fork = await open_repo(made.peer, (await site.call("git.fork", {"repo": "notes"}))["id"])
-        made.repo = fork
-        assert await state_of(made) == (False, warnings)
+        fork = await open_repo(
+            git_project.peer, (await site.call("git.fork", {"repo": "notes"}))["id"]
+        )
+        git_project.repo = fork
+        assert await state_of(git_project) == (False, warnings)
 
         await site.receive(ben)
-        assert await state_of(made) == (True, "")
+        assert await state_of(git_project) == (True, "")
 
     visit(scene)
 
@@ -134,12 +138,14 @@ def test_only_a_maintainer_can_say_that_a_push_is_missing(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id])
+        git_project, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id])
         ben.write(type="post", text="Hello")
         await site.receive(ben)
-        await made.push_as(stranger, {MAIN: made.work.commit("Next")}, applied={ben.id: 9})
-        assert await state_of(made) == (True, "")
+        await git_project.push_as(
+            stranger, {MAIN: git_project.work.commit("Next")}, applied={ben.id: 9}
+        )
+        assert await state_of(git_project) == (True, "")
 
     visit(scene)
 
@@ -148,32 +154,32 @@ def test_a_missing_list_makes_a_repository_incomplete(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ana, ben = await project(site), writer(1), writer(2)
+        git_project, ana, ben = await project(site), writer(1), writer(2)
         key = ana.write(type="git-repo")
         ana.write(type="git-maintainers", repo=key, maintainers=[ben.id])
         await site.receive(ana)
-        made.repo = await open_repo(made.peer, key)
+        git_project.repo = await open_repo(git_project.peer, key)
         newest = ana.write(type="git-maintainers", repo=key, maintainers=[ben.id, writer(3).id])
-        await made.push_as(ben, {MAIN: made.work.commit("First")}, team=newest)
-        assert not (await state_of(made))[0]
+        await git_project.push_as(ben, {MAIN: git_project.work.commit("First")}, team=newest)
+        assert not (await state_of(git_project))[0]
         await site.receive(ana)
-        assert (await state_of(made))[0]
+        assert (await state_of(git_project))[0]
 
     visit(scene)
 
 
 def test_a_maintainer_whose_feed_has_forked_is_named(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, copy_of_ben = await project(site, {"a": "1"}), writer(1), writer(1)
-        await made.change(add=[ben.id])
-        await made.push_as(ben, {MAIN: made.work.commit("Next")})
+        git_project, ben, copy_of_ben = await project(site, {"a": "1"}), writer(1), writer(1)
+        await git_project.change(add=[ben.id])
+        await git_project.push_as(ben, {MAIN: git_project.work.commit("Next")})
         copy_of_ben.write(type="post", text="From a restored backup")
         (other,) = copy_of_ben.unsent()
         raw = RawMessage(other.author, other.sequence, other.data)
         await asyncio.wrap_future(site.service.store.ingest([raw], verifies_all=True))
-        is_whole, warnings = await state_of(made)
+        is_whole, warnings = await state_of(git_project)
         assert (is_whole, "split in two" in warnings) == (False, True)
-        await made.change(remove=[ben.id], is_from_now=True)
-        assert await state_of(made) == (True, "")
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        assert await state_of(git_project) == (True, "")
 
     visit(scene)

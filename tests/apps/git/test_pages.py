@@ -37,8 +37,10 @@ def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any
     async def scene(site: Any) -> None:
         names = [HOSTILE, "a.json", "line\nbreak", "\\x41", "-x #?%41+&", ":(top)*"]
         files: dict[str, Any] = {f"d/{name}": b"\0" + name.encode() for name in names}
-        made = await project(site, files | {"a.py": f"def f(): '{HOSTILE}'\r\n".encode("utf-16")})
-        root = repo_path(made.repo)
+        git_project = await project(
+            site, files | {"a.py": f"def f(): '{HOSTILE}'\r\n".encode("utf-16")}
+        )
+        root = repo_path(git_project.repo)
         queries = re.findall(r'"[^"]+(\?at=&path=d/[^"]+)"', await shown(site, f"{root}?path=d"))
         assert {(await site.get(f"{root}/raw{q}")).content for q in queries} == {*files.values()}
         assert '<span class="k">def</span>' in await shown(site, f"{root}?path=a.py")
@@ -51,18 +53,18 @@ def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any
 
 def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"old": "1\n2\n3\n4\n5\n6\n", "link": "text\n"})
+        git_project = await project(site, {"old": "1\n2\n3\n4\n5\n6\n", "link": "text\n"})
         for name in ("old", "link"):
-            (made.work.path / name).unlink()
-        (made.work.path / "link").symlink_to("new")
-        sha = made.work.commit("More", {"new": "1\n2\n3\n4\n5\n++\n", "big": "x\n" * 20})
+            (git_project.work.path / name).unlink()
+        (git_project.work.path / "link").symlink_to("new")
+        sha = git_project.work.commit("More", {"new": "1\n2\n3\n4\n5\n++\n", "big": "x\n" * 20})
         monkeypatch.setattr(diffs, "LINES_MAX", 10)
-        asked = (made.work.path / ".git", f"{sha}^", sha)
-        big, link, new = (await diffs.read_diff(*asked)).files
+        diff_args = (git_project.work.path / ".git", f"{sha}^", sha)
+        big, link, new = (await diffs.read_diff(*diff_args)).files
         assert (big.added, big.lines, new.old_path) == (20, [], "old")
-        assert [each.text for each in link.lines if each.old or each.new] == ["text", "new"]
+        assert [line.text for line in link.lines if line.old or line.new] == ["text", "new"]
         assert new.lines[-1] == diffs.DiffLine("added", None, 6, "++")
-        assert len((await diffs.read_diff(*asked, "big")).files[0].lines) == 21
+        assert len((await diffs.read_diff(*diff_args, "big")).files[0].lines) == 21
 
     visit(scene)
 
@@ -81,14 +83,14 @@ def test_a_file_that_stalls_the_lexer_is_plain_text(visit: Any, monkeypatch: Any
 def test_a_readme_links_into_its_repository_and_loads_nothing_else() -> None:
     text = "## A b\n[x](../a.md#c) ![y](p.png) ![badge](//example.org/b) [z](/leave)\n"
     text += '<a href="javascript:alert(1)" id="page" onclick="alert(1)">a</a><script>alert</script>'
-    made = html.unescape(readme.render(text, "/r", "v1", "docs"))
-    assert re.findall(r'(?:href|src|id)="([^"]*)', made) == [
+    rendered = html.unescape(readme.render(text, "/r", "v1", "docs"))
+    assert re.findall(r'(?:href|src|id)="([^"]*)', rendered) == [
         "md-a-b",
         "/r?at=v1&path=a.md#md-c",
         "/r/raw?at=v1&path=docs%2Fp.png",
         "/r?at=v1&path=leave",
     ]
-    assert "alert" not in made
+    assert "alert" not in rendered
 
 
 def test_a_readme_may_be_a_link_within_the_repository(
@@ -100,15 +102,15 @@ def test_a_readme_may_be_a_link_within_the_repository(
     outside |= {"folder": "../docs/", "gone": "none", "below": "../docs/intro/x"}
 
     async def scene(site: Any) -> None:
-        made = await project(site)
-        (made.work.path / "shelf").symlink_to("docs")
+        git_project = await project(site)
+        (git_project.work.path / "shelf").symlink_to("docs")
         for folder, target in (inside | outside).items():
-            (made.work.path / folder).mkdir()
-            (made.work.path / folder / "README.md").symlink_to(target)
-        made.work.commit("Links", {"docs/intro": "[Sow](seeds.md)", "gone/README": "Water"})
-        await made.push()
+            (git_project.work.path / folder).mkdir()
+            (git_project.work.path / folder / "README.md").symlink_to(target)
+        git_project.work.commit("Links", {"docs/intro": "[Sow](seeds.md)", "gone/README": "Water"})
+        await git_project.push()
         for folder in inside | outside:
-            page = await shown(site, f"{repo_path(made.repo)}?path={folder}")
+            page = await shown(site, f"{repo_path(git_project.repo)}?path={folder}")
             assert ("path=docs%2Fseeds.md" in page) == (folder in inside), folder
             assert ("Water" in page) == (folder == "gone")
 
@@ -117,51 +119,63 @@ def test_a_readme_may_be_a_link_within_the_repository(
 
 def test_maintainers_choose_the_default_branch(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        page = f"{repo_path(made.repo)}/branches"
-        await made.push({"refs/heads/trunk": made.work.commit("More")})
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        page = f"{repo_path(git_project.repo)}/branches"
+        await git_project.push({"refs/heads/trunk": git_project.work.commit("More")})
         assert "Clones start on" in await shown(site, page)
         count = len(site.own_messages())
         for branch, status in (("trunk", 303), ("refs/heads/trunk", 303), ("none", 404)):
             assert (await site.post(page, {"branch": branch})).status_code == status
         (update,) = site.own_messages()[count:]
         assert (update["head"], update["refs"]) == ("refs/heads/trunk", [])
-        await made.push_as(other, {}, packs=[], head=MAIN)
-        assert (await made.mirror()).head == "refs/heads/trunk"
+        await git_project.push_as(other, {}, packs=[], head=MAIN)
+        assert (await git_project.mirror()).head == "refs/heads/trunk"
         assert "New default branch of" in await shown(site, "/")
 
-        theirs = other.write(type="git-repo", name="theirs")
+        their_repo = other.write(type="git-repo", name="theirs")
         await site.receive(other)
         with pytest.raises(ApiError, match="Only maintainers"):
-            await site.call("git.defaultBranch", {"repo": theirs, "branch": "main"})
+            await site.call("git.defaultBranch", {"repo": their_repo, "branch": "main"})
 
     visit(scene)
 
 
 def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        root = repo_path(made.repo)
-        theirs = made.work.commit(HOSTILE, {"b": "2"})
-        made.work.git("reset", "--hard", "HEAD^")
-        made.work.commit("Water the seedlings")
-        await made.push()
-        other.write(type="git-release", repo=made.repo.id, tag="v1", commit=theirs, title="Theirs")
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        root = repo_path(git_project.repo)
+        their_commit = git_project.work.commit(HOSTILE, {"b": "2"})
+        git_project.work.git("reset", "--hard", "HEAD^")
+        git_project.work.commit("Water the seedlings")
+        await git_project.push()
+        other.write(
+            type="git-release",
+            repo=git_project.repo.id,
+            tag="v1",
+            commit=their_commit,
+            title="Theirs",
+        )
         odd = [1, {"title": 2}, {"sha1": "a", "title": "\ud800" + HOSTILE}]
-        await made.push_as(other, {MAIN: theirs, "x": "\ud800"}, made.pack(theirs), commits=odd)
+        await git_project.push_as(
+            other, {MAIN: their_commit, "x": "\ud800"}, git_project.pack(their_commit), commits=odd
+        )
         assert "have moved no branch" in await shown(site, f"{root}/branches")
-        assert "in no branch or tag" in await shown(site, f"{root}/commit/{theirs}")
+        assert "in no branch or tag" in await shown(site, f"{root}/commit/{their_commit}")
         assert "proposal" in await shown(site, f"{root}/activity")
         assert "Theirs" not in await shown(site, f"{root}/releases")
         assert (await site.post(f"{root}/people", {"add": "nobody"})).status_code == 400
         await site.post(f"{root}/people", {"add": other.id})
         assert "Concurrent pushes" in await shown(site, f"{root}/branches")
         assert "Theirs" in await shown(site, f"{root}/releases")
-        await made.push_as(other, {MAIN: "1" * 40}, packs=[{"link": blob_id_from_bytes(bytes(32))}])
+        await git_project.push_as(
+            other, {MAIN: "1" * 40}, packs=[{"link": blob_id_from_bytes(bytes(32))}]
+        )
         assert "packs is missing" in await shown(site, root)
         assert "packs is missing" in await shown(site, f"{root}/commit/1111", 404)
 
-        await made.peer.publish([{"type": "git-update", "repo": made.repo.id, "partial": True}])
+        await git_project.peer.publish(
+            [{"type": "git-update", "repo": git_project.repo.id, "partial": True}]
+        )
         await site.receive()
         home = await shown(site, "/")
         assert (home.count("Push to"), home.count(">notes</a>")) == (2, 3)
@@ -174,26 +188,28 @@ def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) ->
 @pytest.mark.parametrize("is_private", [False, True])
 def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"}, "canary", recps=[] if is_private else None)
-        root = repo_path(made.repo)
+        git_project = await project(site, {"a": "1"}, "canary", recps=[] if is_private else None)
+        root = repo_path(git_project.repo)
         local = site.service.store.local
-        sha = made.work.refs()[MAIN]
-        await made.push({"refs/tags/v1": sha})
+        sha = git_project.work.refs()[MAIN]
+        await git_project.push({"refs/tags/v1": sha})
         await site.post(f"{root}/releases", {"tag": "v1"}, files={"files": ("a.bin", b"built")})
         (link,) = re.findall(r'"(/blob/[^"]+)" download', await shown(site, f"{root}/releases"))
         assert (await site.get(link)).content == b"built"
         assert ((await site.get(link.partition("?")[0])).content != b"built") == is_private
 
         public, _ = await create_token(local, "public", 0, ["read"])
-        segment = segment_of(made.repo.id)
-        for page in (each for each in PAGES if has_twin(each) and each not in ISSUE_PAGES):
+        segment = segment_of(git_project.repo.id)
+        for page in (
+            candidate for candidate in PAGES if has_twin(candidate) and candidate not in ISSUE_PAGES
+        ):
             path = page.path.format(repo=segment, message=segment, sha=sha)
             twin = await site.browser.get(f"{path}.json?token={public}", follow_redirects=True)
             assert ("canary" in twin.text) != is_private, path
             assert "git:" not in twin.text
 
         private, _ = await create_token(local, "private", 0, ["read-private"])
-        own, wrong = (feed_url(local, "", f"{each}.git")[-32:] for each in (root, "/git/x"))
+        own, wrong = (feed_url(local, "", f"{path}.git")[-32:] for path in (root, "/git/x"))
         assert (await site.get(root + ADVERTISE)).status_code == 401
         headers = {"content-type": "application/x-git-upload-pack-request"}
         assert (await site.browser.post(f"{root}/star", headers=headers)).status_code == 403
@@ -217,13 +233,13 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
 @pytest.mark.parametrize(("date", "has_date"), [("1", True), ("99999999999999", False)])
 def test_a_commit_with_an_odd_date(visit: Any, project: Any, date: str, has_date: bool) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        made.work.git(
+        git_project = await project(site, {"a": "1"})
+        git_project.work.git(
             "commit", "--amend", "--no-edit", "--author=Odd <o@x>", f"--date=@{date} +0000"
         )
-        await made.push()
-        for path in "", "/commits", f"/commit/{made.work.git('rev-parse', 'HEAD')}":
-            page = (await site.get(repo_path(made.repo) + path)).text
+        await git_project.push()
+        for path in "", "/commits", f"/commit/{git_project.work.git('rev-parse', 'HEAD')}":
+            page = (await site.get(repo_path(git_project.repo) + path)).text
             after_author = page.partition("<bdi>Odd</bdi>")[2]
             assert after_author.startswith(' · <time datetime="1970' if has_date else "</")
 
@@ -234,10 +250,10 @@ def test_a_warning_replaces_the_usual_reason_for_an_empty_list(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        path = f"{repo_path(made.repo)}/issues"
+        git_project = await project(site, {"a": "1"})
+        path = f"{repo_path(git_project.repo)}/issues"
         assert "You see only issues" in (await site.get(path)).text
-        await made.change(add=[writer(1).id])
+        await git_project.change(add=[writer(1).id])
         page = (await site.get(path)).text
         assert ("may be out of date" in page, "You see only issues" in page) == (True, False)
 

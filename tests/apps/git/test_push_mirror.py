@@ -22,12 +22,12 @@ def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -
     first = ours.commit("First")
     ours.git("push", "ssb", "main")
     contributor.wait_for({owner.feed: owner.received(owner.feed)})
-    theirs = Work(tmp_path / "theirs", lichen_environment(contributor.home))
-    theirs.git("clone", url, ".")
+    their_work = Work(tmp_path / "theirs", lichen_environment(contributor.home))
+    their_work.git("clone", url, ".")
 
     def propose(branch: str) -> str:
-        commit = theirs.commit(branch)
-        theirs.git("push", "origin", f"HEAD:refs/heads/{branch}")
+        commit = their_work.commit(branch)
+        their_work.git("push", "origin", f"HEAD:refs/heads/{branch}")
         owner.wait_for({contributor.feed: contributor.received(contributor.feed)})
         return commit
 
@@ -60,9 +60,9 @@ def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -
     ]
 
     contributor.wait_for({owner.feed: published})
-    theirs.git("fetch")
-    theirs.git("push", "--mirror", "origin")
-    assert "remotes" not in theirs.git("ls-remote")
+    their_work.git("fetch")
+    their_work.git("push", "--mirror", "origin")
+    assert "remotes" not in their_work.git("ls-remote")
 
     mistaken = ours.run("git", "push", "ssb", "main:refs/proposals/me/heads/main")
     assert (mistaken.returncode, b"not allowed" in mistaken.stderr) == (1, True)

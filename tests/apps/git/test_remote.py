@@ -21,49 +21,51 @@ def lichen(work: Work, *arguments: str, code: int = 0) -> str:
 
 
 def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
-    one = start_peer()
-    two = start_peer()
-    befriend(one, two)
-    ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
-    theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
-    url = lichen(ours, "create")
-    assert ours.git("ls-remote", "ssb") == ""
-    missing = theirs.run("git", "ls-remote", url).stderr
+    maintainer = start_peer()
+    contributor = start_peer()
+    befriend(maintainer, contributor)
+    our_work = Work(tmp_path / "notes", lichen_environment(maintainer.home)).init()
+    their_work = Work(tmp_path / "theirs", lichen_environment(contributor.home))
+    url = lichen(our_work, "create")
+    assert our_work.git("ls-remote", "ssb") == ""
+    missing = their_work.run("git", "ls-remote", url).stderr
     assert b"the messages of its creator are missing" in missing
     assert b"because LICHEN_HOME is set" in missing
-    ours.commit("First", {"a": "1"})
-    ours.git("tag", "-am", "One", "v1")
-    ours.commit("\x1b[2JSecond", {"a": "2"})
-    ours.git("push", "-o", "head=main", "ssb", "main", "main:master", "v1")
-    hurried = ours.run("lichen", "git", "sync", "--replicas", "1", "--timeout", "0")
+    our_work.commit("First", {"a": "1"})
+    our_work.git("tag", "-am", "One", "v1")
+    our_work.commit("\x1b[2JSecond", {"a": "2"})
+    our_work.git("push", "-o", "head=main", "ssb", "main", "main:master", "v1")
+    hurried = our_work.run("lichen", "git", "sync", "--replicas", "1", "--timeout", "0")
     assert hurried.returncode == 3
     assert b"Without --timeout" in hurried.stderr
-    two.connect(one.address)
-    assert json.loads(lichen(ours, "sync", "--replicas", "1", "--json"))["holders"] == [two.feed]
+    contributor.connect(maintainer.address)
+    assert json.loads(lichen(our_work, "sync", "--replicas", "1", "--json"))["holders"] == [
+        contributor.feed
+    ]
 
-    two.call("git.star", {"repo": url})
-    wait_until(lambda: any(two.home.glob("apps/git/*.git/objects/pack/*.idx")), 120)
-    lichen(theirs, "clone", "notes", ".")
-    assert theirs.refs() == ours.refs()
-    said = lichen(theirs, "log")
-    assert "Second" in said
-    assert "\x1b" not in said
+    contributor.call("git.star", {"repo": url})
+    wait_until(lambda: any(contributor.home.glob("apps/git/*.git/objects/pack/*.idx")), 120)
+    lichen(their_work, "clone", "notes", ".")
+    assert their_work.refs() == our_work.refs()
+    log = lichen(their_work, "log")
+    assert "Second" in log
+    assert "\x1b" not in log
 
-    offered = theirs.commit("Offer", {"b": "1"})
-    assert b"your push is a proposal" in theirs.run("git", "push").stderr
-    wait_until(lambda: one.call("git.who", {"repo": url})["proposals"], 120)
-    ours.git("pull", "ssb", lichen(ours, "who").split()[-1])
-    assert ours.git("rev-parse", "HEAD") == offered
-    ours.git("push", "ssb", "+main~2:main", ":master", ":v1")
-    two.wait_for({one.feed: one.received(one.feed)})
-    first = ours.git("rev-parse", "main~2")
-    assert theirs.git("ls-remote", "--heads", "--tags").split() == [first, "refs/heads/main"]
+    offered = their_work.commit("Offer", {"b": "1"})
+    assert b"your push is a proposal" in their_work.run("git", "push").stderr
+    wait_until(lambda: maintainer.call("git.who", {"repo": url})["proposals"], 120)
+    our_work.git("pull", "ssb", lichen(our_work, "who").split()[-1])
+    assert our_work.git("rev-parse", "HEAD") == offered
+    our_work.git("push", "ssb", "+main~2:main", ":master", ":v1")
+    contributor.wait_for({maintainer.feed: maintainer.received(maintainer.feed)})
+    first = our_work.git("rev-parse", "main~2")
+    assert their_work.git("ls-remote", "--heads", "--tags").split() == [first, "refs/heads/main"]
 
-    fork = lichen(theirs, "fork")
-    assert [line.split()[0] for line in lichen(theirs, "forks").splitlines()] == [url, fork]
-    two.call("git.star", {"repo": url, "starred": False})
-    lichen(theirs, "forget", "origin")
-    assert json.loads(lichen(theirs, "list", "--kept", "--json"))["url"] == fork
+    fork = lichen(their_work, "fork")
+    assert [line.split()[0] for line in lichen(their_work, "forks").splitlines()] == [url, fork]
+    contributor.call("git.star", {"repo": url, "starred": False})
+    lichen(their_work, "forget", "origin")
+    assert json.loads(lichen(their_work, "list", "--kept", "--json"))["url"] == fork
 
 
 def test_private_repository_without_a_running_peer(tmp_path: Path) -> None:
@@ -83,60 +85,65 @@ def test_private_repository_without_a_running_peer(tmp_path: Path) -> None:
 @pytest.fixture
 def work(start_peer: Any, tmp_path: Path) -> Work:
     """Return a working copy on the branch trunk, whose remote has nothing yet."""
-    made = Work(tmp_path / "notes", lichen_environment(start_peer().home)).init("trunk")
-    lichen(made, "create")
-    made.commit("First", {"a": "1"})
-    return made
+    working_copy = Work(tmp_path / "notes", lichen_environment(start_peer().home)).init("trunk")
+    lichen(working_copy, "create")
+    working_copy.commit("First", {"a": "1"})
+    return working_copy
 
 
 def test_a_merge_is_not_warned_of_and_a_cancelled_commit_is(
     start_peer: Any, tmp_path: Path
 ) -> None:
-    one = start_peer()
-    two = start_peer()
-    befriend(one, two)
-    ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
-    theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
-    url = lichen(ours, "create")
-    ours.commit("First")
-    ours.git("push", "ssb", "main")
-    said = ours.run("lichen", "git", "who", "--add", two.feed).stderr.decode()
-    assert f"lichen mirror add {one.feed} {two.feed} " in said
-    two.connect(one.address)
-    two.wait_for({one.feed: one.received(one.feed)})
-    lichen(theirs, "clone", url, ".")
-    one.stop()
+    founder = start_peer()
+    colleague = start_peer()
+    befriend(founder, colleague)
+    our_work = Work(tmp_path / "notes", lichen_environment(founder.home)).init()
+    their_work = Work(tmp_path / "theirs", lichen_environment(colleague.home))
+    url = lichen(our_work, "create")
+    our_work.commit("First")
+    our_work.git("push", "ssb", "main")
+    stderr = our_work.run("lichen", "git", "who", "--add", colleague.feed).stderr.decode()
+    assert f"lichen mirror add {founder.feed} {colleague.feed} " in stderr
+    colleague.connect(founder.address)
+    colleague.wait_for({founder.feed: founder.received(founder.feed)})
+    lichen(their_work, "clone", url, ".")
+    founder.stop()
 
-    ours.commit("Ours")
-    ours.git("push", "ssb", "main")
-    concurrent = theirs.commit("Theirs")
-    theirs.git("push")
-    one.start()
-    two.connect(one.address)
-    wait_until(lambda: one.call("git.who", {"repo": url})["conflicts"], 120)
-    assert b"Merge it and push" in ours.run("git", "push", "-q", "ssb", "main").stderr
-    cloned = ours.run("lichen", "git", "clone", "--json", url, "../copy")
+    our_work.commit("Ours")
+    our_work.git("push", "ssb", "main")
+    concurrent = their_work.commit("Theirs")
+    their_work.git("push")
+    founder.start()
+    colleague.connect(founder.address)
+    wait_until(lambda: founder.call("git.who", {"repo": url})["conflicts"], 120)
+    assert b"Merge it and push" in our_work.run("git", "push", "-q", "ssb", "main").stderr
+    cloned = our_work.run("lichen", "git", "clone", "--json", url, "../copy")
     assert json.loads(cloned.stdout)["hasWarnings"]
     warnings = [json.loads(line)["warning"] for line in cloned.stderr.splitlines()]
     assert any("Merge it and push" in warning for warning in warnings)
-    ours.git("fetch", "ssb")
-    ours.git("merge", concurrent)
-    pushed = ours.run("git", "push", "-q", "ssb", "main")
+    our_work.git("fetch", "ssb")
+    our_work.git("merge", concurrent)
+    pushed = our_work.run("git", "push", "-q", "ssb", "main")
     assert (pushed.returncode, pushed.stderr) == (0, b"")
 
-    two.wait_for({one.feed: one.received(one.feed)})
-    theirs.git("pull", "--ff-only")
-    stolen = theirs.commit("Stolen")
-    theirs.git("push")
-    one.wait_for({two.feed: two.received(two.feed)})
-    ours.git("pull", "--ff-only", "ssb", "main")
-    lichen(ours, "who", "--cancel-from", json.loads(lichen(ours, "log", "-n", "1", "--json"))["id"])
+    colleague.wait_for({founder.feed: founder.received(founder.feed)})
+    their_work.git("pull", "--ff-only")
+    stolen = their_work.commit("Stolen")
+    their_work.git("push")
+    founder.wait_for({colleague.feed: colleague.received(colleague.feed)})
+    our_work.git("pull", "--ff-only", "ssb", "main")
+    lichen(
+        our_work,
+        "who",
+        "--cancel-from",
+        json.loads(lichen(our_work, "log", "-n", "1", "--json"))["id"],
+    )
     assert (
         f"Your branch has the commit {stolen[:8]}"
-        in ours.run("git", "fetch", "ssb").stderr.decode()
+        in our_work.run("git", "fetch", "ssb").stderr.decode()
     )
-    ours.git("reset", "--hard", "ssb/main")
-    assert b"cancelled" not in ours.run("git", "fetch", "ssb").stderr
+    our_work.git("reset", "--hard", "ssb/main")
+    assert b"cancelled" not in our_work.run("git", "fetch", "ssb").stderr
 
 
 def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> None:
@@ -149,11 +156,11 @@ def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> N
         f'done\nexec {shutil.which("git")} "$@"\n'
     )
     git.chmod(0o700)
-    for version, words in (("2.25.1", b"Git 2.25.1 is too old"), ("2.40.0", b"remote rejected")):
+    for version, reason in (("2.25.1", b"Git 2.25.1 is too old"), ("2.40.0", b"remote rejected")):
         old = Work(work.path, work.environment | {"VERSION": version})
         done = old.run("git", f"--exec-path={git.parent}", "push", "ssb", "trunk")
         assert done.returncode != 0
-        assert words in done.stderr
+        assert reason in done.stderr
     assert work.git("for-each-ref", "refs/remotes") == work.git("ls-remote", "ssb") == ""
 
 
@@ -184,9 +191,9 @@ def test_lfs_and_submodules_are_explained(work: Work) -> None:
     modules = f'[submodule "lib"]\npath = lib\nurl = {url}\n'
     work.commit("More", {"art/.gitattributes": "*.psd filter=lfs -text\n", ".gitmodules": modules})
     assert b"uses Git LFS" in work.run("git", "-C", "art", "push", "ssb", "trunk").stderr
-    said = work.run("git", "clone", url, "../copy").stderr
-    assert b"uses Git LFS" in said
-    assert b"git config --global protocol.ssb.allow always" in said
+    stderr = work.run("git", "clone", url, "../copy").stderr
+    assert b"uses Git LFS" in stderr
+    assert b"git config --global protocol.ssb.allow always" in stderr
     assert b"lichen:" not in work.run("git", "-C", "../copy", "fetch").stderr
     settings = ("-c", "protocol.ssb.allow=always", "-c", "lfs.url=file:///large")
     done = work.run("git", *settings, "clone", "-q", url, "../other")
@@ -195,75 +202,77 @@ def test_lfs_and_submodules_are_explained(work: Work) -> None:
 
 @pytest.mark.campaign
 def test_peer_killed_in_a_push(start_peer: Any, tmp_path: Path) -> None:
-    one = start_peer()
-    two = start_peer()
-    work = Work(tmp_path / "notes", lichen_environment(one.home)).init()
+    pusher = start_peer()
+    reader = start_peer()
+    work = Work(tmp_path / "notes", lichen_environment(pusher.home)).init()
     url = lichen(work, "create")
     rng = random.Random(1)
     work.commit("Large", {str(number): rng.randbytes(3_000_000) for number in range(12)})
     with subprocess.Popen(["git", "push", "ssb", "main"], cwd=work.path, env=work.environment):
-        wait_until(lambda: one.received(one.feed) > 1, 200, every_s=0.001)
-        one.kill()
-    print("messages at the kill:", one.start().received(one.feed))
+        wait_until(lambda: pusher.received(pusher.feed) > 1, 200, every_s=0.001)
+        pusher.kill()
+    print("messages at the kill:", pusher.start().received(pusher.feed))
     work.git("push", "ssb", "main")
-    contents = [json.loads(text)["content"] for _key, text in one.messages(one.feed)]
-    assert sum(each.get("num_objects", 0) for each in contents) == 14
-    befriend(one, two)
-    two.connect(one.address)
-    two.wait_for({one.feed: one.received(one.feed)})
-    copy = Work(tmp_path / "copy", lichen_environment(two.home))
+    contents = [json.loads(text)["content"] for _key, text in pusher.messages(pusher.feed)]
+    assert sum(content.get("num_objects", 0) for content in contents) == 14
+    befriend(pusher, reader)
+    reader.connect(pusher.address)
+    reader.wait_for({pusher.feed: pusher.received(pusher.feed)})
+    copy = Work(tmp_path / "copy", lichen_environment(reader.home))
     copy.git("clone", url, ".")
     assert copy.refs() == work.refs()
 
 
 def test_a_contributor_in_a_clone_with_its_own_home(start_peer: Any, tmp_path: Path) -> None:
-    one = start_peer()
-    two = start_peer()
-    befriend(one, two)
-    two.connect(one.address)
-    ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
-    url = lichen(ours, "create")
-    ours.commit("First")
-    ours.git("push", "ssb", "main")
-    two.wait_for({one.feed: one.received(one.feed)})
+    maintainer = start_peer()
+    contributor = start_peer()
+    befriend(maintainer, contributor)
+    contributor.connect(maintainer.address)
+    our_work = Work(tmp_path / "notes", lichen_environment(maintainer.home)).init()
+    url = lichen(our_work, "create")
+    our_work.commit("First")
+    our_work.git("push", "ssb", "main")
+    contributor.wait_for({maintainer.feed: maintainer.received(maintainer.feed)})
     unused = tmp_path / "default"
-    theirs = Work(tmp_path / "theirs", lichen_environment(two.home) | {"HOME": str(unused)})
+    their_work = Work(
+        tmp_path / "theirs", lichen_environment(contributor.home) | {"HOME": str(unused)}
+    )
     for name in ("LICHEN_HOME", "XDG_DATA_HOME"):
-        theirs.environment.pop(name, None)
-    lichen(theirs, "clone", "--home", str(two.home), url, ".")
+        their_work.environment.pop(name, None)
+    lichen(their_work, "clone", "--home", str(contributor.home), url, ".")
 
-    proposed = theirs.commit("Proposed")
-    assert b"--no-rebase" in theirs.run("git", "push").stderr
-    theirs.git("pull", "--no-rebase")
-    assert theirs.git("rev-parse", "HEAD") == proposed
+    proposed = their_work.commit("Proposed")
+    assert b"--no-rebase" in their_work.run("git", "push").stderr
+    their_work.git("pull", "--no-rebase")
+    assert their_work.git("rev-parse", "HEAD") == proposed
 
-    theirs.git("switch", "-c", "fix", "origin/main")
-    fix = theirs.commit("Fix")
-    pushed = theirs.run("git", "push", "-u", "origin", "fix")
+    their_work.git("switch", "-c", "fix", "origin/main")
+    fix = their_work.commit("Fix")
+    pushed = their_work.run("git", "push", "-u", "origin", "fix")
     assert (pushed.returncode, b"--no-rebase" in pushed.stderr) == (0, False)
-    theirs.git("pull", "--rebase")
-    assert theirs.git("rev-parse", "HEAD") == fix
-    key = lichen(theirs, "pr", "create", "-t", "Fix")
+    their_work.git("pull", "--rebase")
+    assert their_work.git("rev-parse", "HEAD") == fix
+    key = lichen(their_work, "pr", "create", "-t", "Fix")
     assert not unused.exists()
-    assert not [*two.home.glob("apps/git/scratch-*")]
+    assert not [*contributor.home.glob("apps/git/scratch-*")]
 
-    one.wait_for({two.feed: two.received(two.feed)})
-    lichen(ours, "pr", "review", key, "changes", "-m", "Not yet")
-    with on_terminal(one.home, "git", "hand-over", url, two.feed) as terminal:
+    maintainer.wait_for({contributor.feed: contributor.received(contributor.feed)})
+    lichen(our_work, "pr", "review", key, "changes", "-m", "Not yet")
+    with on_terminal(maintainer.home, "git", "hand-over", url, contributor.feed) as terminal:
         assert "This is final" in terminal.wait_for(r"(?s).*over to .*\?")
         terminal.type("n")
         terminal.wait_for("Nothing was published")
-    lichen(ours, "hand-over", two.feed, code=2)
-    lichen(ours, "who", "--add-checker", one.feed)
-    with on_terminal(one.home, "git", "pr", "merge", key) as terminal:
+    lichen(our_work, "hand-over", contributor.feed, code=2)
+    lichen(our_work, "who", "--add-checker", maintainer.feed)
+    with on_terminal(maintainer.home, "git", "pr", "merge", key) as terminal:
         assert "Checks failed" in terminal.wait_for(r"(?s).*all the same\?")
         terminal.type("n")
         terminal.wait_for("Nothing was published")
-    merged = ours.run("lichen", "git", "pr", "merge", key)
+    merged = our_work.run("lichen", "git", "pr", "merge", key)
     assert (merged.returncode, b"has failed" in merged.stderr) == (0, True)
 
-    ours.git("pull", "ssb", "main")
-    ours.git("tag", "v1")
-    ours.git("push", "ssb", "v1")
-    lichen(ours, "release", "create", "v1", "-t", "One", "--attach", ".git/HEAD")
-    assert lichen(ours, "release", "list").split()[:2] == ["v1", fix[:8]]
+    our_work.git("pull", "ssb", "main")
+    our_work.git("tag", "v1")
+    our_work.git("push", "ssb", "v1")
+    lichen(our_work, "release", "create", "v1", "-t", "One", "--attach", ".git/HEAD")
+    assert lichen(our_work, "release", "list").split()[:2] == ["v1", fix[:8]]

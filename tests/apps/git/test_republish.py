@@ -32,15 +32,15 @@ WAIT_S = 120
 # Real peers
 
 
-def meet(one: Any, other: Any) -> None:
+def meet(peer: Any, other: Any) -> None:
     """Connect two peers, and wait until each has the other's feed."""
-    one.connect(other.address)
-    one.wait_for({other.feed: other.received(other.feed)})
-    other.wait_for({one.feed: one.received(one.feed)})
+    peer.connect(other.address)
+    peer.wait_for({other.feed: other.received(other.feed)})
+    other.wait_for({peer.feed: peer.received(peer.feed)})
 
 
-def lichen_git(work: Work, *words: str) -> tuple[int, Any]:
-    done = work.run("lichen", "git", *words, "--json")
+def lichen_git(work: Work, *args: str) -> tuple[int, Any]:
+    done = work.run("lichen", "git", *args, "--json")
     return done.returncode, json.loads(done.stdout)
 
 
@@ -242,99 +242,112 @@ def test_a_former_owners_messages_cannot_be_replaced(start_peer: Any, tmp_path: 
 # The maintainer who republishes
 
 
-async def push_on(made: Any, writer: Any, name: str, **members: Any) -> str:
+async def push_on(git_project: Any, writer: Any, name: str, **members: Any) -> str:
     """Receive a push of a new file to main, which knows the last update; return its commit."""
-    (last,) = queries.keys_of(made.peer, made.repo, "git-update", 1)
-    before = made.work.git("rev-parse", "HEAD")
-    sha = made.work.commit(name, {name: name})
-    pack = made.pack(sha, f"^{before}")
-    await made.push_as(writer, {MAIN: sha}, pack, repoBranch=[last], refsBranch=[], **members)
+    (last,) = queries.keys_of(git_project.peer, git_project.repo, "git-update", 1)
+    before = git_project.work.git("rev-parse", "HEAD")
+    sha = git_project.work.commit(name, {name: name})
+    pack = git_project.pack(sha, f"^{before}")
+    await git_project.push_as(
+        writer, {MAIN: sha}, pack, repoBranch=[last], refsBranch=[], **members
+    )
     return str(sha)
 
 
-async def republish(made: Any) -> tuple[Any, set[str]]:
+async def republish(git_project: Any) -> tuple[Any, set[str]]:
     """Return the result of a republication, and the objects in its packs."""
-    done = await made.site.call("git.republish", {"repo": made.repo.id})
-    updates = (await made.mirror()).lineage[-1].updates
-    indexes = [file for each in updates if each.key in done["updates"] for file in each.indexes]
-    ids = [ids_in(await checks.read_file(made.peer, file)) for file in indexes]
+    done = await git_project.site.call("git.republish", {"repo": git_project.repo.id})
+    updates = (await git_project.mirror()).lineage[-1].updates
+    indexes = [
+        file for update in updates if update.key in done["updates"] for file in update.indexes
+    ]
+    ids = [ids_in(await checks.read_file(git_project.peer, file)) for file in indexes]
     return done, {sha.decode() for listed in ids for sha in listed}
 
 
-def objects_in(made: Any, *revisions: str) -> set[str]:
-    return {line[:40] for line in made.work.git("rev-list", "--objects", *revisions).splitlines()}
+def objects_in(git_project: Any, *revisions: str) -> set[str]:
+    return {
+        line[:40] for line in git_project.work.git("rev-list", "--objects", *revisions).splitlines()
+    }
 
 
 def test_only_what_counted_refs_reach_is_taken(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
-        work = made.work
+        git_project, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
+        work = git_project.work
         first = work.refs()[MAIN]
-        await made.change(add=[ben.id])
-        kept = await push_on(made, ben, "kept")
-        dropped = await push_on(made, ben, "password")
-        work.git("reset", "--hard", kept)
+        await git_project.change(add=[ben.id])
+        retained = await push_on(git_project, ben, "kept")
+        dropped = await push_on(git_project, ben, "password")
+        work.git("reset", "--hard", retained)
         work.commit("Without the password", {"c": "3"})
-        await made.push()
-        await push_on(made, stranger, "proposal")
-        await made.change(remove=[ben.id], is_from_now=True)
-        await push_on(made, ben, "late")
-        before = await made.mirror()
-        assert not await is_self_contained(made.peer, before)
+        await git_project.push()
+        await push_on(git_project, stranger, "proposal")
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        await push_on(git_project, ben, "late")
+        before = await git_project.mirror()
+        assert not await is_self_contained(git_project.peer, before)
 
-        done, objects = await republish(made)
-        assert objects == objects_in(made, kept, f"^{first}")
+        done, objects = await republish(git_project)
+        assert objects == objects_in(git_project, retained, f"^{first}")
         assert (done["objects"], done["isSelfContained"]) == (len(objects), True)
-        assert (await made.mirror()).resolved == before.resolved
+        assert (await git_project.mirror()).resolved == before.resolved
         message = site.own_messages()[-1]
         assert (message["refs"], message["commits"], message["proposal"]) == ([], [], True)
-        assert dropped.encode() not in await made.peer.blobs.read(message["standIns"][0]["link"])
-        assert (await republish(made))[0]["updates"] == []
+        assert dropped.encode() not in await git_project.peer.blobs.read(
+            message["standIns"][0]["link"]
+        )
+        assert (await republish(git_project))[0]["updates"] == []
         assert "was published again" in (await site.get("/")).text
-        assert (await site.get(f"{repo_path(made.repo)}/activity")).status_code == 200
+        assert (await site.get(f"{repo_path(git_project.repo)}/activity")).status_code == 200
 
         # A branch at the dropped commit depends on Ben's pack again.
-        await made.push_as(cleo := writer(3), {SIDE: dropped}, packs=[])
-        await made.change(add=[cleo.id])
-        assert not await is_self_contained(made.peer, await made.mirror())
-        done, objects = await republish(made)
-        assert (objects, done["isSelfContained"]) == (objects_in(made, dropped, f"^{kept}"), True)
+        await git_project.push_as(cleo := writer(3), {SIDE: dropped}, packs=[])
+        await git_project.change(add=[cleo.id])
+        assert not await is_self_contained(git_project.peer, await git_project.mirror())
+        done, objects = await republish(git_project)
+        assert (objects, done["isSelfContained"]) == (
+            objects_in(git_project, dropped, f"^{retained}"),
+            True,
+        )
 
     visit(scene)
 
 
 def test_a_push_made_while_apart_wins(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        first = made.work.refs()[MAIN]
-        await made.change(add=[ben.id, cleo.id])
-        await push_on(made, ben, "second")
-        await made.change(remove=[ben.id], is_from_now=True)
-        await republish(made)
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        first = git_project.work.refs()[MAIN]
+        await git_project.change(add=[ben.id, cleo.id])
+        await push_on(git_project, ben, "second")
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        await republish(git_project)
 
-        seen = {"refsBranch": [ben.messages[-1].key], "team": made.repo.id}
+        seen = {"refsBranch": [ben.messages[-1].key], "team": git_project.repo.id}
         applied = {mark_of(ben.id): 1, mark_of(site.own): 3}
-        await made.push_as(cleo, {MAIN: first}, packs=[], applied=applied, **seen)
-        mirror = await made.mirror()
-        assert (mirror.refs, warnings_of(made.peer, mirror)) == ({MAIN: first}, [])
-        assert await is_self_contained(made.peer, mirror)
+        await git_project.push_as(cleo, {MAIN: first}, packs=[], applied=applied, **seen)
+        mirror = await git_project.mirror()
+        assert (mirror.refs, warnings_of(git_project.peer, mirror)) == ({MAIN: first}, [])
+        assert await is_self_contained(git_project.peer, mirror)
 
     visit(scene)
 
 
 def test_a_republication_approves_nothing(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
-        agreed = await push_on(made, cleo, "agreed", proposal=True)
-        unaccepted = await push_on(made, ben, "unaccepted", proposal=True)  # approves ``agreed``
-        await made.change(remove=[ben.id], is_from_now=True)
-        before = await made.mirror()
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
+        agreed = await push_on(git_project, cleo, "agreed", proposal=True)
+        unaccepted = await push_on(
+            git_project, ben, "unaccepted", proposal=True
+        )  # approves ``agreed``
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        before = await git_project.mirror()
         assert before.refs == {MAIN: agreed}
 
-        done, objects = await republish(made)
+        done, objects = await republish(git_project)
         assert (objects, done["isSelfContained"]) == (set(), True)
-        after = await made.mirror()
+        after = await git_project.mirror()
         assert after.resolved == before.resolved
         assert [claim.sha for claim in after.resolved.proposals.values()] == [unaccepted]
 
@@ -343,30 +356,33 @@ def test_a_republication_approves_nothing(visit: Any, project: Any, writer: Any)
 
 def test_a_cancelled_push_that_is_built_on_is_taken(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        assert (await republish(made))[0]["updates"] == []
-        await made.change(add=[ben.id])
-        theirs = await push_on(made, ben, "second")
-        made.work.commit("Third")
-        await made.push()
-        await made.change(remove=[ben.id])
-        done, objects = await republish(made)
-        assert (objects, done["isSelfContained"]) == (objects_in(made, theirs, f"^{theirs}~"), True)
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        assert (await republish(git_project))[0]["updates"] == []
+        await git_project.change(add=[ben.id])
+        their_commit = await push_on(git_project, ben, "second")
+        git_project.work.commit("Third")
+        await git_project.push()
+        await git_project.change(remove=[ben.id])
+        done, objects = await republish(git_project)
+        assert (objects, done["isSelfContained"]) == (
+            objects_in(git_project, their_commit, f"^{their_commit}~"),
+            True,
+        )
 
     visit(scene)
 
 
 def test_a_fork_is_republished_after_its_original(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        await made.change(add=[ben.id])
-        await push_on(made, ben, "second")
-        await made.change(remove=[ben.id], is_from_now=True)
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        await git_project.change(add=[ben.id])
+        await push_on(git_project, ben, "second")
+        await git_project.change(remove=[ben.id], is_from_now=True)
         fork = {"repo": (await site.call("git.fork", {"repo": "notes"}))["id"]}
         with pytest.raises(ApiError, match="original") as refusal:
             await site.call("git.republish", fork)
-        assert refusal.value.hint.endswith(made.repo.url)
-        await republish(made)
+        assert refusal.value.hint.endswith(git_project.repo.url)
+        await republish(git_project)
         done = await site.call("git.republish", fork)
         assert (done["updates"], done["isSelfContained"]) == ([], True)
 
@@ -377,24 +393,24 @@ def test_the_people_tab_warns_until_the_republication(
     visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, mirror = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id])
-        await push_on(made, ben, "second")
-        await made.change(remove=[ben.id], is_from_now=True)
+        git_project, ben, mirror = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id])
+        await push_on(git_project, ben, "second")
+        await git_project.change(remove=[ben.id], is_from_now=True)
         monkeypatch.setattr(Peer, "neighbours", lambda _peer: [mirror.id])
         monkeypatch.setattr(Peer, "replicates", lambda _peer, _feed: True)
         monkeypatch.setattr(Peer, "has_copy", AsyncMock(return_value=True))
         monkeypatch.setattr(Peer, "serves_message", AsyncMock(return_value=False))
 
         async def people_tab() -> str:
-            return str((await site.get(f"{repo_path(made.repo)}/people")).text)
+            return str((await site.get(f"{repo_path(git_project.repo)}/people")).text)
 
-        await site.post(f"{repo_path(made.repo)}/copies", {})
+        await site.post(f"{repo_path(git_project.repo)}/copies", {})
         assert "lichen git republish" in await people_tab()
         assert "No other computer has confirmed" in await people_tab()
-        await republish(made)
+        await republish(git_project)
         assert "lichen git republish" not in await people_tab()
-        await site.post(f"{repo_path(made.repo)}/copies", {})
+        await site.post(f"{repo_path(git_project.repo)}/copies", {})
         assert "Confirmed:" in await people_tab()
 
     visit(scene)
@@ -404,14 +420,14 @@ def test_a_maintainer_who_lacks_a_pack_cannot_republish(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        await made.change(add=[ben.id])
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        await git_project.change(add=[ben.id])
         absent = [{"link": blob_id_from_bytes(bytes(32))}]
-        await made.push_as(ben, {SIDE: made.work.commit("Second")}, packs=absent)
-        await made.change(remove=[ben.id], is_from_now=True)
+        await git_project.push_as(ben, {SIDE: git_project.work.commit("Second")}, packs=absent)
+        await git_project.change(remove=[ben.id], is_from_now=True)
         before = site.own_messages()
         with pytest.raises(ApiError, match="is missing here"):
-            await republish(made)
+            await republish(git_project)
         assert site.own_messages() == before
 
     visit(scene)
@@ -423,13 +439,13 @@ def test_a_maintainer_who_lacks_a_pack_cannot_republish(
 class Abandoned:
     """Ana's repository, as a stranger has it. Ben made the last push to main, and then left."""
 
-    def __init__(self, made: Any, writer: Any) -> None:
-        self.made = made
+    def __init__(self, git_project: Any, writer: Any) -> None:
+        self.git_project = git_project
         self.ana, self.ben, self.cleo = writer(1), writer(2), writer(3)
 
     async def build(self, threshold: int = 1) -> None:
         """Let Ben leave, with this threshold from then on."""
-        made = self.made
+        git_project = self.git_project
         ana = self.ana
         ben = self.ben
         cleo = self.cleo
@@ -437,11 +453,11 @@ class Abandoned:
         self.team = {"type": "git-maintainers", "repo": repo_id}
         self.old_list = ana.write(**self.team, maintainers=[ben.id, cleo.id])
         cleo.write(type="post", text="Hello")
-        await made.site.receive(ana, cleo)
-        made.repo = await open_repo(made.peer, repo_id)
-        self.first = made.work.commit("First")
-        first_key = await made.push_as(ana, {MAIN: self.first})
-        self.second = made.work.commit("Second", {"b": "2"})
+        await git_project.site.receive(ana, cleo)
+        git_project.repo = await open_repo(git_project.peer, repo_id)
+        self.first = git_project.work.commit("First")
+        first_key = await git_project.push_as(ana, {MAIN: self.first})
+        self.second = git_project.work.commit("Second", {"b": "2"})
         content: Any = {"refs": {MAIN: self.second}, "refsBranch": [first_key]}
         content["packs"] = [{"link": blob_id_from_bytes(bytes(32))}]
         key = ben.write(type="git-update", repo=repo_id, **content)
@@ -450,21 +466,21 @@ class Abandoned:
         self.new_list = ana.write(
             **self.team, maintainers=[cleo.id], threshold=threshold, until=until
         )
-        await made.site.receive(ana)
+        await git_project.site.receive(ana)
 
     async def republish(
         self, author: Any, stand_ins: list[Update] | bytes | None = None, **members: Any
     ) -> None:
         if not isinstance(stand_ins, bytes):
             (stand_ins,) = encode_stand_ins(stand_ins or [self.bens_push])
-        links = [{"link": await self.made.peer.blobs.add(stand_ins)}]
+        links = [{"link": await self.git_project.peer.blobs.add(stand_ins)}]
         members = {"standIns": links, "team": self.new_list, "proposal": True, **members}
-        await self.made.push_as(author, {}, self.made.pack("HEAD"), **members)
+        await self.git_project.push_as(author, {}, self.git_project.pack("HEAD"), **members)
 
     async def state(self) -> tuple[str, bool]:
         """Return the commit of main, and whether the repository is complete."""
-        mirror = await self.made.mirror()
-        return mirror.refs[MAIN], is_complete(self.made.peer, mirror)
+        mirror = await self.git_project.mirror()
+        return mirror.refs[MAIN], is_complete(self.git_project.peer, mirror)
 
 
 def test_stand_ins_give_way_to_messages_and_to_the_owner(
@@ -477,13 +493,13 @@ def test_stand_ins_give_way_to_messages_and_to_the_owner(
         await repo.republish(repo.cleo)
         assert await repo.state() == (repo.second, True)
         for tab in "", "/branches", "/activity", "/people", "/commits":
-            assert (await site.get(repo_path(repo.made.repo) + tab)).status_code == 200
+            assert (await site.get(repo_path(repo.git_project.repo) + tab)).status_code == 200
 
         await site.receive(repo.ben)  # his pack never comes
         assert await repo.state() == (repo.second, True)
-        assert warnings_of(repo.made.peer, await repo.made.mirror()) == []
+        assert warnings_of(repo.git_project.peer, await repo.git_project.mirror()) == []
 
-        invented = repo.made.work.commit("Invented")
+        invented = repo.git_project.work.commit("Invented")
         forged = Update(msg_id_from_bytes(bytes(32)), repo.ben.id, 1, refs={MAIN: invented})
         await repo.republish(repo.cleo, [forged])
         assert await repo.state() == (repo.second, True)
@@ -514,10 +530,10 @@ def test_whose_word_counts(visit: Any, project: Any, writer: Any) -> None:
             await repo.republish(repo.ana, malformed)
             assert await repo.state() == (repo.first, False)
         with pytest.raises(ApiError, match="Only the owner can republish"):
-            await site.call("git.republish", {"repo": repo.made.repo.id})
+            await site.call("git.republish", {"repo": repo.git_project.repo.id})
 
         # Nobody can stand in for a present maintainer, or for a push after the departure.
-        invented = repo.made.work.commit("Invented")
+        invented = repo.git_project.work.commit("Invented")
         approvals = [
             Update(msg_id_from_bytes(bytes([number]) * 32), feed, 99, refs={MAIN: invented})
             for number, feed in enumerate((repo.ana.id, repo.ben.id, repo.cleo.id))
@@ -535,9 +551,9 @@ def test_stand_ins_are_waited_for_like_a_pack(visit: Any, project: Any, writer: 
         (data,) = encode_stand_ins([repo.bens_push])
         link = blob_id_from_bytes(hashlib.sha256(data).digest())
         await repo.republish(repo.ana, b"unused", standIns=[{"link": link}])
-        fetch = (await repo.made.mirror()).fetch
+        fetch = (await repo.git_project.mirror()).fetch
         assert (fetch.missing, fetch.wanted) == (1, [link])
-        await repo.made.peer.blobs.add(data)
+        await repo.git_project.peer.blobs.add(data)
         assert await repo.state() == (repo.second, True)
 
     visit(scene)
@@ -549,24 +565,28 @@ def test_messages_without_their_packs_give_what_stand_ins_give(
     """Ben's push approved Cleo's commit. His own commit and his tag stayed proposals."""
 
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
-        agreed = await push_on(made, cleo, "agreed", proposal=True)
-        unaccepted = made.work.commit("Unaccepted", {"b": "2"})
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
+        agreed = await push_on(git_project, cleo, "agreed", proposal=True)
+        unaccepted = git_project.work.commit("Unaccepted", {"b": "2"})
         refs = {MAIN: unaccepted, "refs/tags/v1": unaccepted}
         absent = [{"link": blob_id_from_bytes(bytes(32))}]
-        key = await made.push_as(ben, refs, packs=absent, proposal=True)
-        await made.change(remove=[ben.id], is_from_now=True)
-        assert "lichen git republish" in " ".join(warnings_of(made.peer, await made.mirror()))
+        key = await git_project.push_as(ben, refs, packs=absent, proposal=True)
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        assert "lichen git republish" in " ".join(
+            warnings_of(git_project.peer, await git_project.mirror())
+        )
 
         (data,) = encode_stand_ins([Update(key, ben.id, 1, refs={MAIN: agreed})])
-        links = [{"link": await made.peer.blobs.add(data)}]
-        team = [*(await made.mirror()).trust.lists][-1]
+        links = [{"link": await git_project.peer.blobs.add(data)}]
+        team = [*(await git_project.mirror()).trust.lists][-1]
         members = {"refs": {}, "standIns": links, "team": team, "proposal": True}
-        await made.peer.publish([{"type": "git-update", "repo": made.repo.id, **members}])
-        mirror = await made.mirror()
-        assert (mirror.refs, warnings_of(made.peer, mirror)) == ({MAIN: agreed}, [])
-        assert is_complete(made.peer, mirror)
+        await git_project.peer.publish(
+            [{"type": "git-update", "repo": git_project.repo.id, **members}]
+        )
+        mirror = await git_project.mirror()
+        assert (mirror.refs, warnings_of(git_project.peer, mirror)) == ({MAIN: agreed}, [])
+        assert is_complete(git_project.peer, mirror)
 
     visit(scene)
 
@@ -575,13 +595,18 @@ def test_only_people_who_are_not_republished_are_named(
     visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, dan, mirror = await project(site, {"a": "1"}), writer(1), writer(2), writer(3)
-        await made.change(add=[ben.id, dan.id])
-        await push_on(made, ben, "second")
-        await push_on(made, dan, "third")
-        await made.change(remove=[ben.id], is_from_now=True)
-        await republish(made)
-        await made.change(remove=[dan.id], is_from_now=True)
+        git_project, ben, dan, mirror = (
+            await project(site, {"a": "1"}),
+            writer(1),
+            writer(2),
+            writer(3),
+        )
+        await git_project.change(add=[ben.id, dan.id])
+        await push_on(git_project, ben, "second")
+        await push_on(git_project, dan, "third")
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        await republish(git_project)
+        await git_project.change(remove=[dan.id], is_from_now=True)
         assert (await site.call("git.who", {"repo": "notes"}))["feeds"] == [site.own, dan.id]
         withheld = {ben.id}
 
@@ -592,9 +617,11 @@ def test_only_people_who_are_not_republished_are_named(
         monkeypatch.setattr(Peer, "replicates", lambda _peer, _feed: True)
         monkeypatch.setattr(Peer, "has_copy", AsyncMock(return_value=True))
         monkeypatch.setattr(Peer, "serves_message", serves_message)
-        assert (await ask_holders(made.peer, await made.mirror())).holders == [mirror.id]
+        assert (await ask_holders(git_project.peer, await git_project.mirror())).holders == [
+            mirror.id
+        ]
         withheld.add(dan.id)
-        assert (await ask_holders(made.peer, await made.mirror())).dependent == {
+        assert (await ask_holders(git_project.peer, await git_project.mirror())).dependent == {
             mirror.id: [dan.id]
         }
 

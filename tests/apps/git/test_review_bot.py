@@ -20,10 +20,12 @@ def test_the_example_reviews_a_revision_once(
     visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site, {"a": "1"}), writer(1)
-        repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+        git_project, other = await project(site, {"a": "1"}), writer(1)
+        repos = dict.fromkeys(("project", "head_repo"), git_project.repo.id)
         key = other.write(type="pull-request", branch="main", head_branch="fix", **repos)
-        await made.push_as(other, {"refs/heads/fix": made.work.commit("Fix", {"a": "<<<<<<< x\n"})})
+        await git_project.push_as(
+            other, {"refs/heads/fix": git_project.work.commit("Fix", {"a": "<<<<<<< x\n"})}
+        )
         secret, _ = await create_token(site.service.store.local, "bot", 0, SCOPES)
         monkeypatch.setenv("LICHEN_TOKEN", secret)
         async with open_web(site.service, 0) as server:
@@ -31,7 +33,7 @@ def test_the_example_reviews_a_revision_once(
             for count in (1, 0):
                 printed = await asyncio.to_thread(subprocess.check_output, command, timeout=60)
                 assert len(printed.splitlines()) == count
-        assert (await open_issue(made.peer, key)).reviews[site.own].verdict == "changes"
+        assert (await open_issue(git_project.peer, key)).reviews[site.own].verdict == "changes"
 
     visit(scene)
 
@@ -39,26 +41,28 @@ def test_the_example_reviews_a_revision_once(
 @pytest.mark.parametrize("more", [(), ("read-private",)])
 def test_a_private_repository_needs_read_private(visit: Any, project: Any, more: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"}, name="unsaid", recps=[])
-        await made.push({"refs/heads/fix": made.work.commit("Fix", {"a": "unsaid\n"})})
-        pull = {"repo": made.repo.id, "pulls": True, "head": "fix", "title": "unsaid"}
+        git_project = await project(site, {"a": "1"}, name="unsaid", recps=[])
+        await git_project.push(
+            {"refs/heads/fix": git_project.work.commit("Fix", {"a": "unsaid\n"})}
+        )
+        pull = {"repo": git_project.repo.id, "pulls": True, "head": "fix", "title": "unsaid"}
         key = (await site.call("git.issues.create", pull))["id"]
         secret, _ = await create_token(site.service.store.local, "bot", 0, [*SCOPES, *more])
         headers = {"authorization": f"Bearer {secret}"}
         site.browser.cookies.clear()
 
         async def call(name: str, **members: Any) -> Any:
-            body = {"id": key, "repo": made.repo.id, "pulls": True, **members}
+            body = {"id": key, "repo": git_project.repo.id, "pulls": True, **members}
             return await site.browser.post(f"/api/v1/git.{name}", json=body, headers=headers)
 
         for name in ("list", "issues.list", "issues.read", "pulls.diff"):
-            for kept in (False, True):
-                answer = await call(name, kept=kept)
+            for is_kept in (False, True):
+                answer = await call(name, kept=is_kept)
                 assert answer.status_code < 500
                 assert ("unsaid" in answer.text) == bool(more), name
                 assert str(site.service.home.directory) not in answer.text
         count = len(site.own_messages())
-        for path in (str(made.work.path / "a"), "../a", "HEAD"):
+        for path in (str(git_project.work.path / "a"), "../a", "HEAD"):
             assert (await call("issues.comment", text="x", path=path, line=1)).status_code == 404
         await call("issues.comment", text="x", path="a", line=1)
         assert [*map(type, site.own_messages()[count:])] == [str] * len(more)
@@ -70,12 +74,14 @@ def test_the_check_bot_runs_no_strangers_code(
     visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, eve = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id])
-        repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+        git_project, ben, eve = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id])
+        repos = dict.fromkeys(("project", "head_repo"), git_project.repo.id)
         for author, name in (ben, "ben"), (eve, "eve"):
             author.write(type="pull-request", branch="main", head_branch=name, **repos)
-            await made.push_as(author, {f"refs/heads/{name}": made.work.commit("Fix", {"a": name})})
+            await git_project.push_as(
+                author, {f"refs/heads/{name}": git_project.work.commit("Fix", {"a": name})}
+            )
         secret, _ = await create_token(site.service.store.local, "bot", 0, ["read", *SCOPES])
         monkeypatch.setenv("LICHEN_TOKEN", secret)
         ran = tmp_path / "ran"

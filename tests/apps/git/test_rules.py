@@ -49,9 +49,9 @@ def test_value_is_the_same_in_any_order(
     trust = Trust("a", ("b", "c", "d"), (), tuple("abcd"), threshold, released=tuple("abcd"))
     for arrived in permutations(updates):
         ordered = rules.in_order(arrived)
-        claims = [each for each in rules.claims_of(ordered) if each.author != "s"]
-        found = values.decide(claims, rules.clocks_of(ordered, trust), trust, str.startswith)
-        assert [each.sha for each in found] == expected
+        claims = [claim for claim in rules.claims_of(ordered) if claim.author != "s"]
+        decided = values.decide(claims, rules.clocks_of(ordered, trust), trust, str.startswith)
+        assert [claim.sha for claim in decided] == expected
 
 
 def test_names_of_refs() -> None:

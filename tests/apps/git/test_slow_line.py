@@ -51,24 +51,24 @@ def test_default_waits_last_while_bytes_arrive_and_deadlines_do_not(
     async def run() -> None:
         async with open_peer("author") as author, open_peer("reader") as reader:
             files = {"data": random.Random(1).randbytes(PACK_BYTES)}
-            made = await project(SimpleNamespace(service=author), files)
-            (pack,) = needed_blobs(made.peer, await made.mirror())
+            git_project = await project(SimpleNamespace(service=author), files)
+            (pack,) = needed_blobs(git_project.peer, await git_project.mirror())
             follow = {"type": "contact", "contact": author.keyring.id, "following": True}
             await reader.publish([follow])
             client = OfflineClient(reader)
             assert await client.call("blobs.want", pack, {"patience": 0.01}) is False
 
             async def last(request: Any) -> Any:
-                return [each async for each in request.stream(client)][-1]
+                return [step async for step in request.stream(client)][-1]
 
             async with slow_line(author.listeners.addresses()[0]) as address:
                 await client.call("conn.connect", address)
                 await until(lambda: reader.store.log.count() > author.store.log.count())
                 await folded(reader.peer_for("git"))
                 hurried, synced, opened, is_here = await asyncio.gather(
-                    last(api.Sync(made.repo.id, wait=0.5)),
-                    last(api.Sync(made.repo.id)),
-                    last(api.Open(made.repo.id)),
+                    last(api.Sync(git_project.repo.id, wait=0.5)),
+                    last(api.Sync(git_project.repo.id)),
+                    last(api.Open(git_project.repo.id)),
                     client.call("blobs.want", pack, {"patience": PATIENCE_S}),
                 )
             assert (hurried.missing, synced.missing, is_here) == (1, 0, True)

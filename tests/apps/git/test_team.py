@@ -25,122 +25,142 @@ MAIN = "refs/heads/main"
 TAG = "refs/tags/v1"
 
 
-async def warnings(made: Any) -> str:
-    return " ".join(warnings_of(made.peer, await made.mirror()))
+async def warnings(git_project: Any) -> str:
+    return " ".join(warnings_of(git_project.peer, await git_project.mirror()))
 
 
-async def push_on(made: Any, writer: Any, title: str, **members: Any) -> tuple[str, str]:
+async def push_on(git_project: Any, writer: Any, title: str, **members: Any) -> tuple[str, str]:
     """Receive a commit on top of the working copy; return it and the id of its push."""
-    sha = made.work.commit(title)
-    seen = queries.keys_of(made.peer, made.repo, "git-update", 1)
-    return sha, await made.push_as(writer, {MAIN: sha}, refsBranch=seen, **members)
+    sha = git_project.work.commit(title)
+    seen = queries.keys_of(git_project.peer, git_project.repo, "git-update", 1)
+    return sha, await git_project.push_as(writer, {MAIN: sha}, refsBranch=seen, **members)
 
 
-async def with_work_of(made: Any, ben: Any) -> tuple[str, str]:
+async def with_work_of(git_project: Any, ben: Any) -> tuple[str, str]:
     """Let a new maintainer push, tag, release and close an issue; return commit and issue."""
-    await made.change(add=[ben.id])
-    issue = (await made.site.call("git.issues.create", {"repo": made.repo.id, "title": "Bug"}))[
-        "id"
-    ]
-    sha, _key = await push_on(made, ben, "Fix")
+    await git_project.change(add=[ben.id])
+    issue = (
+        await git_project.site.call(
+            "git.issues.create", {"repo": git_project.repo.id, "title": "Bug"}
+        )
+    )["id"]
+    sha, _key = await push_on(git_project, ben, "Fix")
     ben.write(
         type="issue-edit", root=issue, issues=[{"link": issue, "open": False, "branch": issue}]
     )
-    ben.write(type="git-release", repo=made.repo.id, tag="v1", commit=sha)
-    await made.push_as(ben, {TAG: sha}, packs=[])
+    ben.write(type="git-release", repo=git_project.repo.id, tag="v1", commit=sha)
+    await git_project.push_as(ben, {TAG: sha}, packs=[])
     return sha, issue
 
 
-async def state_of(made: Any, issue: str) -> tuple[dict[str, str], list[str], str]:
-    mirror = await made.mirror()
-    releases = [each.tag for each in releases_of(made.peer, mirror, 0, 9)]
-    return mirror.refs, releases, (await open_issue(made.peer, issue)).state
+async def state_of(git_project: Any, issue: str) -> tuple[dict[str, str], list[str], str]:
+    mirror = await git_project.mirror()
+    releases = [release.tag for release in releases_of(git_project.peer, mirror, 0, 9)]
+    return mirror.refs, releases, (await open_issue(git_project.peer, issue)).state
 
 
 def test_a_removal_from_now_on_keeps_the_work(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        first = made.work.refs()
-        sha, issue = await with_work_of(made, ben)
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        first = git_project.work.refs()
+        sha, issue = await with_work_of(git_project, ben)
         last = ben.messages[-1].key
-        kept = ({MAIN: sha, TAG: sha}, ["v1"], "closed")
-        notes = " ".join(await made.change(remove=[ben.id], is_from_now=True))
+        unchanged = ({MAIN: sha, TAG: sha}, ["v1"], "closed")
+        notes = " ".join(await git_project.change(remove=[ben.id], is_from_now=True))
         assert "releases and issues stay as they are" in notes
         assert f"that counts is {last[:9]} (v1 {sha[:8]})" in notes
-        assert await state_of(made, issue) == kept
+        assert await state_of(git_project, issue) == unchanged
         echo = site.own_messages()[-2]
-        assert (echo["echo"], echo["refs"], echo["issues"][0]["open"]) == (True, kept[0], False)
-        assert len((await open_issue(made.peer, issue)).events) == 1
+        assert (echo["echo"], echo["refs"], echo["issues"][0]["open"]) == (
+            True,
+            unchanged[0],
+            False,
+        )
+        assert len((await open_issue(git_project.peer, issue)).events) == 1
 
-        late, key = await push_on(made, ben, "Late")
-        assert await state_of(made, issue) == kept
-        assert [each.sha for each in (await made.mirror()).resolved.late.values()] == [late]
-        assert f"--cancel-from {key[:9]}" in await warnings(made)
-        await site.call("git.who", {"repo": made.repo.id, "cancelFrom": [key[:9]]})
-        assert not await warnings(made)
+        late, key = await push_on(git_project, ben, "Late")
+        assert await state_of(git_project, issue) == unchanged
+        assert [claim.sha for claim in (await git_project.mirror()).resolved.late.values()] == [
+            late
+        ]
+        assert f"--cancel-from {key[:9]}" in await warnings(git_project)
+        await site.call("git.who", {"repo": git_project.repo.id, "cancelFrom": [key[:9]]})
+        assert not await warnings(git_project)
 
         await site.call("publish", {"type": "contact", "contact": ben.id, "blocking": True})
-        assert await state_of(made, issue) == kept
+        assert await state_of(git_project, issue) == unchanged
 
-        notes = " ".join(await made.change(remove=[ben.id]))
-        assert await state_of(made, issue) == (first, [], "open")
-        for words in ("loses 1 commit", "tag v1 disappears", "release v1 disappears", "open again"):
-            assert words in notes
+        notes = " ".join(await git_project.change(remove=[ben.id]))
+        assert await state_of(git_project, issue) == (first, [], "open")
+        for phrase in (
+            "loses 1 commit",
+            "tag v1 disappears",
+            "release v1 disappears",
+            "open again",
+        ):
+            assert phrase in notes
         assert site.own_messages()[-2]["refs"] == {**first, TAG: None}
         await site.call("publish", {"type": "contact", "contact": ben.id, "blocking": False})
-        assert "The release v1 appears." in await made.change(add=[ben.id])
+        assert "The release v1 appears." in await git_project.change(add=[ben.id])
 
     visit(scene)
 
 
 def test_the_released_changes_still_apply_to_all(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo, dan = await project(site, {"a": "1"}), writer(1), writer(2), writer(3)
-        first = made.work.refs()
-        await made.change(add=[cleo.id, dan.id])
-        sha, issue = await with_work_of(made, ben)
-        await made.change(threshold=3, is_from_now=True)
-        assert await state_of(made, issue) == ({MAIN: sha, TAG: sha}, ["v1"], "closed")
-        assert not (await made.mirror()).resolved.proposals
+        git_project, ben, cleo, dan = (
+            await project(site, {"a": "1"}),
+            writer(1),
+            writer(2),
+            writer(3),
+        )
+        first = git_project.work.refs()
+        await git_project.change(add=[cleo.id, dan.id])
+        sha, issue = await with_work_of(git_project, ben)
+        await git_project.change(threshold=3, is_from_now=True)
+        assert await state_of(git_project, issue) == ({MAIN: sha, TAG: sha}, ["v1"], "closed")
+        assert not (await git_project.mirror()).resolved.proposals
 
         count = len(site.own_messages())
-        request = {"repo": made.repo.id, "remove": [ben.id], "dryRun": True}
+        request = {"repo": git_project.repo.id, "remove": [ben.id], "dryRun": True}
         assert (await site.call("git.who", request))["moved"] == {**first, TAG: None}
-        assert (len(site.own_messages()), (await made.mirror()).refs[MAIN]) == (count, sha)
+        assert (len(site.own_messages()), (await git_project.mirror()).refs[MAIN]) == (count, sha)
 
-        assert "main goes back" in (await made.change(threshold=2))[0]
-        assert (await made.mirror()).refs == first
-        await made.change(threshold=1)
-        await made.change(remove=[ben.id])
-        assert await state_of(made, issue) == (first, [], "open")
+        assert "main goes back" in (await git_project.change(threshold=2))[0]
+        assert (await git_project.mirror()).refs == first
+        await git_project.change(threshold=1)
+        await git_project.change(remove=[ben.id])
+        assert await state_of(git_project, issue) == (first, [], "open")
         assert site.own_messages()[-1].keys() == {"type", "repo", "maintainers", "threshold"}
-        assert not any("echo" in each for each in site.own_messages())
+        assert not any("echo" in content for content in site.own_messages())
 
     visit(scene)
 
 
 def test_a_thief_is_cancelled_from_one_push_on(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        good, issue = await with_work_of(made, ben)
-        _sha, stolen = await push_on(made, ben, "Stolen")
-        await made.push_as(ben, {TAG: None}, packs=[])
-        page = f"{repo_path(made.repo)}/people"
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        good, issue = await with_work_of(git_project, ben)
+        _sha, stolen = await push_on(git_project, ben, "Stolen")
+        await git_project.push_as(ben, {TAG: None}, packs=[])
+        page = f"{repo_path(git_project.repo)}/people"
         assert 'name="scope" value="now"' in (await site.get(page)).text
-        shown = await site.browser.get(f"{page}/change", params={"remove": ben.id, "scope": "now"})
-        assert "releases and issues stay as they are" in shown.text
+        response = await site.browser.get(
+            f"{page}/change", params={"remove": ben.id, "scope": "now"}
+        )
+        assert "releases and issues stay as they are" in response.text
         fields = {"remove": ben.id, "scope": stolen}
         assert "loses 1 commit" in (await site.browser.get(f"{page}/change", params=fields)).text
-        assert (await made.mirror()).refs == {MAIN: made.work.refs()[MAIN]}
+        assert (await git_project.mirror()).refs == {MAIN: git_project.work.refs()[MAIN]}
         await site.post(page, fields)
-        assert await state_of(made, issue) == ({MAIN: good, TAG: good}, ["v1"], "closed")
-        assert not await warnings(made)
+        assert await state_of(git_project, issue) == ({MAIN: good, TAG: good}, ["v1"], "closed")
+        assert not await warnings(git_project)
 
-        own = made.work.commit("On top of the stolen one")
+        own = git_project.work.commit("On top of the stolen one")
         with pytest.raises(ApiError, match="which the owner has cancelled"):
-            await made.push({MAIN: own})
-        await made.push({MAIN: own}, options={"keep-cancelled": ""})
-        await made.push({MAIN: made.work.commit("Next")})
+            await git_project.push({MAIN: own})
+        await git_project.push({MAIN: own}, options={"keep-cancelled": ""})
+        await git_project.push({MAIN: git_project.work.commit("Next")})
 
     visit(scene)
 
@@ -149,13 +169,13 @@ def test_a_cancelled_commit_that_is_built_on_is_named(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        await made.change(add=[ben.id, cleo.id])
-        stolen, key = await push_on(made, ben, "Stolen")
-        request = {"repo": made.repo.id, "cancelFrom": [key], "dryRun": True}
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await git_project.change(add=[ben.id, cleo.id])
+        stolen, key = await push_on(git_project, ben, "Stolen")
+        request = {"repo": git_project.repo.id, "cancelFrom": [key], "dryRun": True}
         assert "git revert" not in str(await site.call("git.who", request))
-        await push_on(made, cleo, "On top")
-        notes = " ".join(await made.change(cancel={ben.id: 0}))
+        await push_on(git_project, cleo, "On top")
+        notes = " ".join(await git_project.change(cancel={ben.id: 0}))
         assert f"main keeps the commit {stolen[:8]}" in notes
 
     visit(scene)
@@ -163,15 +183,15 @@ def test_a_cancelled_commit_that_is_built_on_is_named(
 
 def test_a_leavers_proposal_does_not_go_through(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        first = made.work.refs()
-        await made.change(add=[ben.id], threshold=2, is_from_now=True)
-        await push_on(made, ben, "Unreviewed", proposal=True)
-        await made.change(remove=[ben.id], is_from_now=True)
-        mirror = await made.mirror()
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        first = git_project.work.refs()
+        await git_project.change(add=[ben.id], threshold=2, is_from_now=True)
+        await push_on(git_project, ben, "Unreviewed", proposal=True)
+        await git_project.change(remove=[ben.id], is_from_now=True)
+        mirror = await git_project.mirror()
         assert (mirror.refs, mirror.trust.threshold) == (first, 1)
-        await made.change(add=[writer(2).id])
-        assert (await made.mirror()).trust.threshold == 1
+        await git_project.change(add=[writer(2).id])
+        assert (await git_project.mirror()).trust.threshold == 1
 
     visit(scene)
 
@@ -180,87 +200,92 @@ def test_an_outdated_maintainer_starts_from_the_branch(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        old = made.work.refs()[MAIN]
-        await made.change(add=[ben.id, cleo.id], threshold=2)
-        agreed, _key = await push_on(made, ben, "Agreed", proposal=True)
-        await made.push_as(cleo, {MAIN: agreed}, packs=[], proposal=True)
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        old = git_project.work.refs()[MAIN]
+        await git_project.change(add=[ben.id, cleo.id], threshold=2)
+        agreed, _key = await push_on(git_project, ben, "Agreed", proposal=True)
+        await git_project.push_as(cleo, {MAIN: agreed}, packs=[], proposal=True)
         for person, title in (ben, "One"), (cleo, "Other"):
-            made.work.git("reset", "--hard", agreed)
-            await push_on(made, person, title, proposal=True)
-        assert (await made.mirror()).refs == {MAIN: agreed}
+            git_project.work.git("reset", "--hard", agreed)
+            await push_on(git_project, person, title, proposal=True)
+        assert (await git_project.mirror()).refs == {MAIN: agreed}
 
-        made.work.git("reset", "--hard", old)
-        made.work.commit("Outdated")
+        git_project.work.git("reset", "--hard", old)
+        git_project.work.commit("Outdated")
         with pytest.raises(ApiError, match="in the meantime"):
-            await made.push(expected={MAIN: old})
-        assert "lacks commits of main" in (await made.push()).notes[-1]
+            await git_project.push(expected={MAIN: old})
+        assert "lacks commits of main" in (await git_project.push()).notes[-1]
 
     visit(scene)
 
 
 def test_a_proposal_waits_for_the_list_that_it_names(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ana, ben = await project(site), writer(1), writer(2)
+        git_project, ana, ben = await project(site), writer(1), writer(2)
         key = ana.write(type="git-repo")
         ana.write(type="git-maintainers", repo=key, maintainers=[ben.id])
         await site.receive(ana)
-        made.repo = await open_repo(made.peer, key)
-        first, _key = await push_on(made, ana, "First")
+        git_project.repo = await open_repo(git_project.peer, key)
+        first, _key = await push_on(git_project, ana, "First")
         until = {ana.id: 3, ben.id: 0}
         new = ana.write(
             type="git-maintainers", repo=key, maintainers=[ben.id], threshold=2, until=until
         )
-        await push_on(made, ben, "Unapproved", proposal=True, team=new)
-        assert (await made.mirror()).refs == {MAIN: first}
-        assert "newest list of maintainers" in await warnings(made)
+        await push_on(git_project, ben, "Unapproved", proposal=True, team=new)
+        assert (await git_project.mirror()).refs == {MAIN: first}
+        assert "newest list of maintainers" in await warnings(git_project)
         await site.receive(ana)
-        assert ((await made.mirror()).refs, await warnings(made)) == ({MAIN: first}, "")
+        assert ((await git_project.mirror()).refs, await warnings(git_project)) == (
+            {MAIN: first},
+            "",
+        )
 
     visit(scene)
 
 
 def test_a_lost_push_is_told_until_it_is_merged(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        work = made.work
-        await made.change(add=[ben.id])
-        base = (await made.mirror()).resolved.chosen[MAIN]
-        issue = (await site.call("git.issues.create", {"repo": made.repo.id, "title": "Bug"}))["id"]
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        work = git_project.work
+        await git_project.change(add=[ben.id])
+        base = (await git_project.mirror()).resolved.chosen[MAIN]
+        issue = (
+            await site.call("git.issues.create", {"repo": git_project.repo.id, "title": "Bug"})
+        )["id"]
         fix = work.commit(f"Fixes {issue[:9]}", {"b": "1"})
-        await made.push()
+        await git_project.push()
         work.git("reset", "--hard", base.sha)
-        theirs = work.commit("Theirs", {"c": "1"})
-        packs = [{"link": await made.peer.blobs.add(made.pack(theirs))}]
-        content = {"type": "git-update", "repo": made.repo.id, "refs": {MAIN: theirs}}
+        their_commit = work.commit("Theirs", {"c": "1"})
+        packs = [{"link": await git_project.peer.blobs.add(git_project.pack(their_commit))}]
+        content = {"type": "git-update", "repo": git_project.repo.id, "refs": {MAIN: their_commit}}
         ben.add({**content, "packs": packs, "refsBranch": [base.update]}, 9e12)
         await site.receive(ben)
 
         async def told() -> list[str]:
-            await made.mirror()
-            return [each.sentence for each in await APP.activity(made.peer, 0)]
+            await git_project.mirror()
+            return [entry.sentence for entry in await APP.activity(git_project.peer, 0)]
 
         work.commit("Next")
-        assert f"Reopened {issue}" in " ".join((await made.push()).notes)
-        assert (await open_issue(made.peer, issue)).state == "open"
-        assert not (await made.mirror()).resolved.conflicts
-        assert "main still lacks a push" in await warnings(made)
-        assert f"git merge {fix}" in await warnings(made)
-        assert ["lacks your push" in each for each in await told()] == [True]
+        assert f"Reopened {issue}" in " ".join((await git_project.push()).notes)
+        assert (await open_issue(git_project.peer, issue)).state == "open"
+        assert not (await git_project.mirror()).resolved.conflicts
+        assert "main still lacks a push" in await warnings(git_project)
+        assert f"git merge {fix}" in await warnings(git_project)
+        assert ["lacks your push" in sentence for sentence in await told()] == [True]
 
         work.git("merge", fix)
-        await made.push({MAIN: work.refs()[MAIN]})
-        assert (await open_issue(made.peer, issue)).state == "closed"
-        assert (await warnings(made), await told()) == ("", [])
+        await git_project.push({MAIN: work.refs()[MAIN]})
+        assert (await open_issue(git_project.peer, issue)).state == "closed"
+        assert (await warnings(git_project), await told()) == ("", [])
 
     visit(scene)
 
 
 def test_a_hand_over_is_final(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        repo = made.repo.id
-        refs = made.work.refs()
+        git_project, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        repo = git_project.repo.id
+        refs = git_project.work.refs()
         await site.call("git.name", {"repo": repo, "name": "almanac"})
         with pytest.raises(ApiError, match="No messages of"):
             await site.call("git.handOver", {"repo": repo, "to": ben.id})
@@ -268,20 +293,20 @@ def test_a_hand_over_is_final(visit: Any, project: Any, writer: Any) -> None:
         await site.receive(ben)
         who = await site.call("git.handOver", {"repo": repo, "to": ben.id, "leave": True})
         assert (who["counted"], who["former"], who["moved"]) == ([ben.id], [site.own], {})
-        handed = await open_repo(made.peer, "almanac")
-        assert handed == replace(made.repo, name="almanac", owner=ben.id, founder=site.own)
-        for owner, found in (ben.id, [repo]), (site.own, []):
+        handed = await open_repo(git_project.peer, "almanac")
+        assert handed == replace(git_project.repo, name="almanac", owner=ben.id, founder=site.own)
+        for owner, expected in (ben.id, [repo]), (site.own, []):
             listed = OfflineClient(site.service).source("git.list", {"owner": owner})
-            assert [each["id"] async for each in listed] == found
+            assert [listing["id"] async for listing in listed] == expected
 
         for method, members in ("git.who", {"add": [cleo.id]}), ("git.handOver", {"to": cleo.id}):
             with pytest.raises(ApiError, match=r"handed this|Only the owner"):
                 await site.call(method, {"repo": repo, **members})
-        key = queries.team_of(made.peer, handed).follows
+        key = queries.team_of(git_project.peer, handed).follows
         await site.call("publish", {"type": "git-maintainers", "repo": repo, "owner": site.own})
         ben.write(type="git-maintainers", repo=repo, maintainers=[cleo.id], follows=key)
         await site.receive(ben)
-        mirror = await made.mirror()
+        mirror = await git_project.mirror()
         assert (mirror.trust.counted, mirror.refs) == ((ben.id, cleo.id), refs)
 
         back = {"maintainers": [ben.id], "owner": site.own, "until": {ben.id: 2}, "follows": key}
@@ -297,7 +322,7 @@ def test_a_newcomer_is_told_whose_messages_are_missing(
     visit: Any, project: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site)
+        git_project = await project(site)
         founder, owner, left, silent = (writer(number) for number in (1, 2, 3, 4))
         key = founder.write(type="git-repo")
         team = {"type": "git-maintainers", "repo": key}
@@ -305,27 +330,27 @@ def test_a_newcomer_is_told_whose_messages_are_missing(
         until = {founder.id: 2, left.id: 2}
         founder.write(**team, maintainers=[silent.id], owner=owner.id, until=until)
         await site.receive(founder)
-        made.repo = await open_repo(made.peer, key)
-        said = await warnings(made)
-        assert f"lichen mirror add {owner.id} {silent.id} {left.id} " in said
-        assert "another person or their own new identity" in said
-        assert "lichen follow" not in said
+        git_project.repo = await open_repo(git_project.peer, key)
+        warning_text = await warnings(git_project)
+        assert f"lichen mirror add {owner.id} {silent.id} {left.id} " in warning_text
+        assert "another person or their own new identity" in warning_text
+        assert "lichen follow" not in warning_text
 
         owner.write(**encode_move(founder.id, owner.id))
         await site.receive(owner)
-        await push_on(made, left, "First")
-        assert f"lichen mirror add {silent.id} {left.id} " in await warnings(made)
-        assert not is_complete(made.peer, await made.mirror())
+        await push_on(git_project, left, "First")
+        assert f"lichen mirror add {silent.id} {left.id} " in await warnings(git_project)
+        assert not is_complete(git_project.peer, await git_project.mirror())
         block = {"type": "contact", "contact": left.id}
         await site.call("publish", {**block, "blocking": True})
-        assert left.id[:9] not in await warnings(made)
+        assert left.id[:9] not in await warnings(git_project)
         await site.call("publish", {**block, "blocking": False})
-        await push_on(made, left, "Second")
-        assert f"lichen mirror add {silent.id} &&" in await warnings(made)
-        assert is_complete(made.peer, await made.mirror())
+        await push_on(git_project, left, "Second")
+        assert f"lichen mirror add {silent.id} &&" in await warnings(git_project)
+        assert is_complete(git_project.peer, await git_project.mirror())
 
-        await made.peer.folded("moves")
-        (claim,) = team_warnings(made.peer, await made.mirror())
+        await git_project.peer.folded("moves")
+        (claim,) = team_warnings(git_project.peer, await git_project.mirror())
         assert f"claims to be the new identity of {founder.id[:9]}" in claim
 
     visit(scene)
@@ -335,17 +360,24 @@ def test_everybody_who_is_gone_is_named(
     visit: Any, project: Any, writer: Any, monkeypatch: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben, cleo, dan = await project(site, {"a": "1"}), writer(1), writer(2), writer(3)
-        await made.change(add=[ben.id, cleo.id])
+        git_project, ben, cleo, dan = (
+            await project(site, {"a": "1"}),
+            writer(1),
+            writer(2),
+            writer(3),
+        )
+        await git_project.change(add=[ben.id, cleo.id])
         roles = {ben.id: "removed", cleo.id: "removed", dan.id: "former", site.own: "former"}
         for module in "team.readers", "service":
             monkeypatch.setattr(f"lichen.apps.git.{module}.roles_of", lambda *_: roles)
-        (advice,) = team_warnings(made.peer, await made.mirror())
+        (advice,) = team_warnings(git_project.peer, await git_project.mirror())
         assert advice.endswith(f"--from-now --remove {ben.id} --remove {cleo.id}")
 
-        steps = OfflineClient(site.service).source("git.open", {"repo": made.repo.id, "push": True})
-        said = [text async for step in steps for text in step.get("warnings", ())]
-        assert parse_phrase(said[-1]).endswith(f"removes them for good: {dan.id[:9]}.")
+        steps = OfflineClient(site.service).source(
+            "git.open", {"repo": git_project.repo.id, "push": True}
+        )
+        phrases = [text async for step in steps for text in step.get("warnings", ())]
+        assert parse_phrase(phrases[-1]).endswith(f"removes them for good: {dan.id[:9]}.")
 
     visit(scene)
 
@@ -355,25 +387,31 @@ def test_the_largest_team_fits_into_a_circles_message(visit: Any, project: Any) 
 
     async def scene(site: Any) -> None:
         await site.call("circles.create", {"name": "Mill", "private": True})
-        made = await project(site, {"a": "1"}, circle="mill")
+        git_project = await project(site, {"a": "1"}, circle="mill")
         first = {"maintainers": people, "checkers": people[: limits.CHECKERS_MAX]}
-        content = {"type": "git-maintainers", "repo": made.repo.id, "recps": [*made.repo.recps]}
-        await made.peer.publish([content | first])
-        await made.change(threshold=2, is_from_now=True)
-        assert len((await made.mirror()).trust.periods[0].until) == len(people) + 1
+        content = {
+            "type": "git-maintainers",
+            "repo": git_project.repo.id,
+            "recps": [*git_project.repo.recps],
+        }
+        await git_project.peer.publish([content | first])
+        await git_project.change(threshold=2, is_from_now=True)
+        assert len((await git_project.mirror()).trust.periods[0].until) == len(people) + 1
 
     visit(scene)
 
 
 def test_lists_are_read_once_for_all_issues(visit: Any, project: Any, monkeypatch: Any) -> None:
     async def scene(site: Any) -> None:
-        made = await project(site, {"a": "1"})
-        await made.change(add=[feed_id_from_bytes(bytes(32))])
+        git_project = await project(site, {"a": "1"})
+        await git_project.change(add=[feed_id_from_bytes(bytes(32))])
         for title in "abc":
-            await site.call("git.issues.create", {"repo": made.repo.id, "title": title})
+            await site.call("git.issues.create", {"repo": git_project.repo.id, "title": title})
         monkeypatch.setattr(queries, "parse_maintainers", None)
-        found = OfflineClient(site.service).source("git.issues.list", {"repo": made.repo.id})
-        assert len([each async for each in found]) == 3
+        issues = OfflineClient(site.service).source(
+            "git.issues.list", {"repo": git_project.repo.id}
+        )
+        assert len([issue async for issue in issues]) == 3
 
     visit(scene)
 
@@ -382,36 +420,38 @@ def test_a_long_history_is_compared_in_one_process(
     visit: Any, project: Any, writer: Any, monkeypatch: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        made, people = await project(site), [writer(1), writer(2)]
-        made.work.grow(120, 0)
-        commits = made.work.git("rev-list", "--reverse", "--first-parent", "master").split()
-        await made.change(add=[each.id for each in people], threshold=2)
-        packs = [{"link": await made.peer.blobs.add(made.pack(commits[-1]))}]
+        git_project, people = await project(site), [writer(1), writer(2)]
+        git_project.work.grow(120, 0)
+        commits = git_project.work.git("rev-list", "--reverse", "--first-parent", "master").split()
+        await git_project.change(add=[person.id for person in people], threshold=2)
+        packs = [{"link": await git_project.peer.blobs.add(git_project.pack(commits[-1]))}]
         seen: list[str] = []
-        for place, sha in enumerate(commits):
-            members = {"refs": {MAIN: sha}, "refsBranch": seen, "packs": packs[place:]}
-            seen = [people[place % 2].write(type="git-update", repo=made.repo.id, **members)]
+        for index, sha in enumerate(commits):
+            members = {"refs": {MAIN: sha}, "refsBranch": seen, "packs": packs[index:]}
+            seen = [people[index % 2].write(type="git-update", repo=git_project.repo.id, **members)]
         await site.receive(*people)
-        asked = []
+        queried = []
         contains = checks.contains
-        monkeypatch.setattr(checks, "contains", lambda *pair: asked.append(pair) or contains(*pair))
-        assert (await made.mirror()).refs == {MAIN: commits[-2]}
-        assert len(asked) <= Ancestry.SINGLE_QUERIES_MAX
+        monkeypatch.setattr(
+            checks, "contains", lambda *pair: queried.append(pair) or contains(*pair)
+        )
+        assert (await git_project.mirror()).refs == {MAIN: commits[-2]}
+        assert len(queried) <= Ancestry.SINGLE_QUERIES_MAX
 
     visit(scene)
 
 
 def test_a_fork_does_not_take_the_name(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, other = await project(site), writer(1)
-        other.write(type="git-repo", name="notes", upstream=made.repo.id)
-        theirs = other.write(type="git-repo", name="tools")
+        git_project, other = await project(site), writer(1)
+        other.write(type="git-repo", name="notes", upstream=git_project.repo.id)
+        their_repo = other.write(type="git-repo", name="tools")
         await site.receive(other)
         await site.call("git.fork", {"repo": "notes"})
-        assert await open_repo(made.peer, "notes") == made.repo
+        assert await open_repo(git_project.peer, "notes") == git_project.repo
         await site.call("git.fork", {"repo": "tools"})
         with pytest.raises(ApiError, match="Several") as raised:
-            await open_repo(made.peer, "tools")
-        assert theirs in raised.value.words
+            await open_repo(git_project.peer, "tools")
+        assert their_repo in raised.value.words
 
     visit(scene)

@@ -13,19 +13,19 @@ from lichen.node.errors import ApiError
 MAIN = "refs/heads/main"
 
 
-async def with_request(made: Any, ben: Any, cleo: Any) -> tuple[str, str]:
+async def with_request(git_project: Any, ben: Any, cleo: Any) -> tuple[str, str]:
     """Receive a request that needs a merge commit, and raise the threshold; return it and main."""
-    work = made.work
+    work = git_project.work
     work.git("switch", "-qc", "fix")
     fix = work.commit("Fix", {"b": "1"})
-    await made.push_as(cleo, {"refs/heads/pr-1": fix})
-    branches = {"branch": "main", "head_repo": made.repo.id, "head_branch": "pr-1"}
-    key = cleo.write(type="pull-request", repo=made.repo.id, text="Fix", **branches)
-    await made.site.receive(cleo)
+    await git_project.push_as(cleo, {"refs/heads/pr-1": fix})
+    branches = {"branch": "main", "head_repo": git_project.repo.id, "head_branch": "pr-1"}
+    key = cleo.write(type="pull-request", repo=git_project.repo.id, text="Fix", **branches)
+    await git_project.site.receive(cleo)
     work.git("switch", "-q", "main")
     tip = work.commit("Next", {"c": "1"})
-    await made.push({MAIN: tip})
-    await made.change(add=[ben.id], threshold=2, is_from_now=True)
+    await git_project.push({MAIN: tip})
+    await git_project.change(add=[ben.id], threshold=2, is_from_now=True)
     return key, tip
 
 
@@ -34,21 +34,23 @@ def test_a_second_merge_approves_the_first(
     visit: Any, project: Any, writer: Any, is_plain: bool
 ) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        key, tip = await with_request(made, ben, writer(2))
-        made.work.git("merge", "--no-commit", "fix")
-        theirs = made.work.commit("Merge", {"b": "1" if is_plain else "smuggled"})
-        await made.push_as(ben, {MAIN: theirs}, proposal=True)
-        await made.mirror()
-        told = [each.sentence for each in await APP.activity(made.peer, time.time() * 1000)]
-        assert told.count("{name} has pushed a proposal") == 1
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        key, tip = await with_request(git_project, ben, writer(2))
+        git_project.work.git("merge", "--no-commit", "fix")
+        their_merge = git_project.work.commit("Merge", {"b": "1" if is_plain else "smuggled"})
+        await git_project.push_as(ben, {MAIN: their_merge}, proposal=True)
+        await git_project.mirror()
+        sentences = [
+            entry.sentence for entry in await APP.activity(git_project.peer, time.time() * 1000)
+        ]
+        assert sentences.count("{name} has pushed a proposal") == 1
         read = OfflineClient(site.service).source("git.issues.read", {"id": key})
-        assert [each["mergers"] async for each in read] == [[ben.id]]
+        assert [issue["mergers"] async for issue in read] == [[ben.id]]
         assert "More maintainers must merge it" in (await site.get(issue_path(key))).text
 
         done = await site.call("git.pulls.merge", {"id": key})
-        mirror = await made.mirror()
-        expected = ("merged", theirs) if is_plain else ("open", tip)
+        mirror = await git_project.mirror()
+        expected = ("merged", their_merge) if is_plain else ("open", tip)
         assert (done["state"], mirror.refs[MAIN]) == expected
         assert bool(mirror.resolved.proposals) != is_plain
 
@@ -57,20 +59,20 @@ def test_a_second_merge_approves_the_first(
 
 def test_a_removal_lets_a_waiting_merge_through(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        made, ben = await project(site, {"a": "1"}), writer(1)
-        key, tip = await with_request(made, ben, writer(2))
-        await made.push({"refs/tags/v1": tip})
+        git_project, ben = await project(site, {"a": "1"}), writer(1)
+        key, tip = await with_request(git_project, ben, writer(2))
+        await git_project.push({"refs/tags/v1": tip})
         await site.call("git.pulls.merge", {"id": key})
         again = await site.call("git.pulls.merge", {"id": key})
         assert (again["state"], again["refs"]) == ("open", {})
         assert "is a proposal until" in str(again["notes"])
         with pytest.raises(ApiError) as refused:
-            await site.call("git.releases.create", {"repo": made.repo.id, "tag": "v1"})
+            await site.call("git.releases.create", {"repo": git_project.repo.id, "tag": "v1"})
         assert "It is a proposal" in refused.value.hint
 
-        notes = await made.change(remove=[ben.id], is_from_now=True)
+        notes = await git_project.change(remove=[ben.id], is_from_now=True)
         assert "Maintainers who must agree: 1 instead of 2." in notes
         assert f"Merged {key}" in notes
-        assert (await open_issue(made.peer, key)).state == "merged"
+        assert (await open_issue(git_project.peer, key)).state == "merged"
 
     visit(scene)

@@ -49,8 +49,8 @@ class Member:
 
     def say(self, text: str = "", **content: Any) -> Any:
         """Write to the group; return the id of the message."""
-        said = {"type": "post", "text": text, **content}
-        return self._seal(encode_for_group(said, self.group, Tips(())), [self.group.recipient])
+        post = {"type": "post", "text": text, **content}
+        return self._seal(encode_for_group(post, self.group, Tips(())), [self.group.recipient])
 
     def whisper(self, feed: str, text: str) -> Any:
         """Send one member a direct message that pretends to be for the group."""

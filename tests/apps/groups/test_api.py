@@ -57,7 +57,7 @@ def test_no_repr_shows_private_text(visit: Visit) -> None:
         create = api.CreateGroup(SECRET)
         write = WriteToGroup(SECRET, text=SECRET)
         group, sent = await create.call(client), await write.call(client)
-        threads = [each async for each in api.ListThreads(group.id).stream(client)]
+        threads = [thread async for thread in api.ListThreads(group.id).stream(client)]
         assert (group.name, threads[0].messages[0].text) == (SECRET, SECRET)
         assert SECRET not in repr((create, write, group, sent, threads))
 

@@ -43,7 +43,7 @@ def test_changes_count_only_with_the_key_of_the_same_group(visit: Visit, member:
         (post,) = await read(site, here.id)
         assert (post.text, post.edited, post.reactions) == ("crane", True, {"": [bert.id]})
         assert await read(site, elsewhere.id) == []
-        assert [each["unread"] for each in await site.call("groups.list")] == [1, 0]
+        assert [listed["unread"] for listed in await site.call("groups.list")] == [1, 0]
 
         anna.say(**changes[1])
         whispered = anna.whisper(site.own, "It only names the group")

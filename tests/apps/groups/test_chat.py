@@ -20,8 +20,8 @@ GROWTH_MAX = 1.2
 
 
 async def join(site: Any, *members: Any) -> str:
-    members[0].invite(site.own, *(each.id for each in members[1:]))
-    await site.receive(*(each.writer for each in members))
+    members[0].invite(site.own, *(other.id for other in members[1:]))
+    await site.receive(*(sender.writer for sender in members))
     path = f"/groups/{segment_of(members[0].group.root)}"
     await site.post(f"{path}/invitation", {"act": "accept"})
     return path
@@ -101,9 +101,9 @@ def test_a_chat_that_missed_a_new_member_has_an_old_version(
         path = f"/groups/{segment_of(group['root'])}.json"
 
         async def overtaken(asking: Any) -> Any:
-            found = await group_at(asking)
+            requested_group = await group_at(asking)
             await site.call("groups.invite", {"group": group["id"], "people": [writer(1).id]})
-            return found
+            return requested_group
 
         with monkeypatch.context() as patch:
             patch.setattr("lichen.apps.groups.pages.threads.group_at", overtaken)
@@ -143,7 +143,7 @@ def test_no_chat_costs_more_when_it_is_longer(
         anna = member(1)
         paths = [await join(site, anna), f"/private/{segment_of(anna.id)}"]
         root = anna.say("First")
-        found = []
+        costs = []
         for count in (PAGE_SIZE + 10, 4 * PAGE_SIZE):
             for number in range(count):
                 anna.say("In the group", **({"root": root, "branch": root} if number % 2 else {}))
@@ -152,8 +152,8 @@ def test_no_chat_costs_more_when_it_is_longer(
             await site.service.peer_for("groups").folded_all()
             for path in [*paths, *paths]:  # these mark them as read
                 await site.get(path)
-            found.append([await work(site, path) for path in paths])
-        for short, long in zip(*found, strict=True):
+            costs.append([await work(site, path) for path in paths])
+        for short, long in zip(*costs, strict=True):
             assert min(short) >= PAGE_SIZE
             assert all(more <= GROWTH_MAX * less for less, more in zip(short, long, strict=True))
 
@@ -175,9 +175,9 @@ def test_a_thread_is_no_quote(visit: Visit, member: Any) -> None:
         anna.say("At eight", root=supper, branch=supper, quote=supper)
         page = (await site.get(await join(site, anna))).text
         assert re.findall(r'"chat-quote" href="/thread/([^"]+)', page) == [segment_of(supper)]
-        found = (await site.get("/search?q=is:private+idea")).text
-        assert "Yes, good" in found
-        assert "old oak" not in found
+        search_page = (await site.get("/search?q=is:private+idea")).text
+        assert "Yes, good" in search_page
+        assert "old oak" not in search_page
 
     visit(scene)
 

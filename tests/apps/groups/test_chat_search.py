@@ -33,8 +33,8 @@ def newest_first(*keys: Any) -> list[str]:
 
 
 async def join(site: Any, inviter: Any, *others: Any) -> str:
-    inviter.invite(site.own, *(each.id for each in others))
-    await site.receive(inviter.writer, *(each.writer for each in others))
+    inviter.invite(site.own, *(other.id for other in others))
+    await site.receive(inviter.writer, *(other.writer for other in others))
     await site.call("groups.accept", {"group": inviter.group.id})
     return f"/search/groups/{segment_of(inviter.group.root)}"
 
@@ -62,8 +62,8 @@ def test_each_chat_finds_only_its_own_messages(visit: Visit, member: Any) -> Non
             assert keys_in((await site.post(path, {"q": "to"})).text) == newest_first(key)
             for tail in ("?q=bin", "/photos"):
                 assert (await site.get(path + tail)).headers["cache-control"] == "no-store"
-        made = await site.post("/settings/data", {"act": "create", "name": "script"})
-        (token,) = re.findall('id="token" value="(.*?)"', made.text)
+        response = await site.post("/settings/data", {"act": "create", "name": "script"})
+        (token,) = re.findall('id="token" value="(.*?)"', response.text)
         script = {"cookie": "", "authorization": f"Bearer {token}"}
         for path in (group, conversation):
             for tail in (".json", ".json?q=bins", "/photos.json"):
@@ -82,7 +82,7 @@ def test_deleted_hidden_and_muted_messages_are_left_out(visit: Visit, member: An
         ben = member(2, ana.group)
         text = f"Turnips\n\n![A turnip]({BLOB})\n\n[recipe.pdf]({BLOB})"
         circle = ana.say(type="circle", name="Mill Lane")
-        kept = ana.say(text)
+        visible = ana.say(text)
         hidden = ana.say(text)
         muted = ben.say(text)
         path = await join(site, ana, ben)
@@ -93,7 +93,7 @@ def test_deleted_hidden_and_muted_messages_are_left_out(visit: Visit, member: An
             own.append(sent["message"]["key"])
         pages = [f"{path}?q=turnip", f"{path}/photos", f"{path}/files"]
         for page in pages:
-            assert {*await listed(site, page)} == {*newest_first(kept, hidden, muted, *own)}
+            assert {*await listed(site, page)} == {*newest_first(visible, hidden, muted, *own)}
 
         await site.post(chat, {"act": "delete", "message": own[0]})
         await site.post(chat, {"edits": own[1], "text": "Parsnips"})
@@ -101,7 +101,7 @@ def test_deleted_hidden_and_muted_messages_are_left_out(visit: Visit, member: An
         ana.say(type="circle", circle=circle, root=circle, after=circle, hide={hidden: True})
         await site.receive(ana.writer)
         for page in pages:
-            assert await listed(site, page) == newest_first(kept), page
+            assert await listed(site, page) == newest_first(visible), page
         assert await listed(site, f"{path}?q=parsnip") == newest_first(own[1])
 
     visit(scene)

@@ -43,12 +43,12 @@ def ask(member: Any, circle: str, founder: Any) -> None:
 
 
 def joined(site: Any) -> list[str]:
-    return [each.id for each in site.service.peer_for("groups").circles.joined()]
+    return [circle.id for circle in site.service.peer_for("groups").circles.joined()]
 
 
 async def receive(site: Any, *members: Any) -> None:
-    await site.service.publish([encode_follow(each.id) for each in members])
-    await site.receive(*(each.writer for each in members))
+    await site.service.publish([encode_follow(person.id) for person in members])
+    await site.receive(*(person.writer for person in members))
 
 
 def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -> None:
@@ -62,9 +62,9 @@ def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -
         await receive(site, ana)
         path = f"{chat_of(ana)}/invitation"
         count = len(site.own_messages())
-        for each in ("/", "/private", "/circles", path):
-            page = await site.get(each)
-            assert "invites you to the circle &lt;i&gt;Mill Road" in words_of(page), each
+        for page_path in ("/", "/private", "/circles", path):
+            page = await site.get(page_path)
+            assert "invites you to the circle &lt;i&gt;Mill Road" in words_of(page), page_path
             assert f'action="{path}"' in page.text
         for _ in range(2):
             assert (await site.post(path, ACCEPT)).headers["location"] == page_of(circle)
@@ -219,20 +219,20 @@ def test_chats_are_one_list_with_the_newest_first(
         ana.say("unseen")
         await site.receive(ana.writer)
         await site.post("/private/read", {"newest": newest})
-        assert [each["unread"] for each in await site.call("groups.list")] == [1, 0]
+        assert [listed["unread"] for listed in await site.call("groups.list")] == [1, 0]
 
     visit(scene)
 
 
 def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
     with peers(2) as (ana, ben):
-        made: Any = ana.call(
+        created: Any = ana.call(
             "circles.create", {"name": "Mill", "private": True, "people": [ben.id]}
         )
-        circle = {"circle": made["id"]}
-        home = page_of(made["id"])
+        circle = {"circle": created["id"]}
+        home = page_of(created["id"])
         accepted = ben.run("circle", "accept", "mill")
-        assert accepted.stdout.strip() == made["id"]
+        assert accepted.stdout.strip() == created["id"]
         assert "accepted the invitation" in accepted.stderr
         ana.call("circles.admit", {**circle, "people": [ben.id]})
         ana.call("circles.change", {**circle, "name": "Mill Road"})
@@ -246,10 +246,12 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
         chat = f"/groups/{segment_of(group.root)}"
         page = ben.get(chat).text
         assert f'href="{home}"><bdi>Mill Road</bdi>' in page
-        assert f'"/questions/new"><input type="hidden" name="circle" value="{made["id"]}"' in page
+        assert (
+            f'"/questions/new"><input type="hidden" name="circle" value="{created["id"]}"' in page
+        )
         assert '<a href="/private" aria-current="page">' in page
-        pages = [ben.get(f"{chat}/{each}") for each in ("people", "invite", "leave")]
-        assert all(each.path.startswith(f"{home}/") for each in pages)
+        pages = [ben.get(f"{chat}/{suffix}") for suffix in ("people", "invite", "leave")]
+        assert all(response.path.startswith(f"{home}/") for response in pages)
         paths = [
             "/",
             "/private",
@@ -265,15 +267,17 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
             f"/moderation/{segment_of(ana.id)}/remove",
         ]
         pages += map(ben.get, paths)
-        pages += [ben.post(each, circle) for each in ("/questions/new", "/gatherings/compose")]
+        pages += [
+            ben.post(form_path, circle) for form_path in ("/questions/new", "/gatherings/compose")
+        ]
         assert "Hand it over" in ana.post(f"{home}/leave", {"anyway": "on"}).text
         ben.call("circles.create", {"name": "Shed", "group": group.id})
         pages.append(ben.post(f"{home}/leave", {}))
         assert "You are also in Shed" in pages[-1].text
         pages += [ben.post(f"{home}/leave", {"anyway": "on"}) for _ in range(2)]
         assert "no longer in this circle" in ben.get("/private").text
-        assert ben.call(GetCircle(made["id"])).role == "outsider"
+        assert ben.call(GetCircle(created["id"])).role == "outsider"
         pages.append(ben.post(chat, {"act": "send", "text": "Hello?"}))
         # The menu of Chats offers to start one.
-        texts = [words_of(each).replace("New group", "") for each in pages]
+        texts = [words_of(response).replace("New group", "") for response in pages]
         assert re.findall(r"(?i).{0,50}\bgroups?\b", "\n".join(texts)) == []

@@ -60,9 +60,9 @@ def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> N
     assert lichen("bo", "group", "accept", "kin").stdout.strip() == ref
     (group,) = lines(lichen("bo", "group", "list", "--json"))
     assert (group["name"], group["unread"], group["last"]["text"]) == ("Kin", 1, "Supper at eight")
-    shown = lichen("bo", "group", "show", ref[:12])
-    assert "    Supper at eight" in shown.stdout
-    assert "invited by" in shown.stderr
+    printed = lichen("bo", "group", "show", ref[:12])
+    assert "    Supper at eight" in printed.stdout
+    assert "invited by" in printed.stderr
     assert lichen("bo", "group", "write", "kin", "--root", key, "Gladly").returncode == 0
     first, second = lines(lichen("bo", "group", "show", "ki", key, "--json"))
     assert (first["text"], second["text"], second["root"]) == ("Supper at eight", "Gladly", key)

@@ -27,7 +27,7 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
         await site.get(path)
         old = await move(site)
         peer, page = site.service.peer_for("groups"), (await site.get(path)).text
-        assert all(each in page for each in ("Before the move", "Your old identity was in this"))
+        assert all(text in page for text in ("Before the move", "Your old identity was in this"))
         assert (page.count("from your old identity"), "<textarea" in page) == (1, False)
         assert await site.call("groups.invitations", {}) == []
         for writing in peer.groups.publish, peer.groups.publish_after_leaving:
@@ -43,7 +43,7 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
         assert (listed["left"], listed["isExposed"], listed["unread"]) == (False, True, 0)
         await site.call("groups.write", {"group": group, "text": "Back again"})
         page = (await site.get(path)).text
-        assert all(each in page for each in ("Back again", WARNING))
+        assert all(text in page for text in ("Back again", WARNING))
         assert anna.id in peer.known()
         assert old.id not in peer.known(), "a thief is no fellow member"
 
@@ -70,8 +70,8 @@ def test_a_group_warns_of_a_member_who_has_moved(visit: Visit, member: Any, writ
 def test_an_own_group_and_envelopes_stay_readable(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
         anna = member(1)
-        made = await site.call("groups.create", {"name": "Family"})
-        await site.call("groups.write", {"group": made["id"], "text": "Mine"})
+        group = await site.call("groups.create", {"name": "Family"})
+        await site.call("groups.write", {"group": group["id"], "text": "Mine"})
         direct = anna.write_to(site.own, "In an envelope")
         await site.receive(anna.writer)
         await move(site)

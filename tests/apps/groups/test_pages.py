@@ -26,7 +26,7 @@ def path_of(member: Any) -> str:
 
 async def join(site: Any, *members: Any) -> None:
     """Receive the members' messages, and accept their invitation."""
-    await site.receive(*(each.writer for each in members))
+    await site.receive(*(person.writer for person in members))
     answer = await site.post(f"{path_of(members[0])}/invitation", {"act": "accept"})
     assert answer.headers["location"] == path_of(members[0])
 
@@ -46,9 +46,9 @@ async def stream(site: Any, name: str, **request: Any) -> list[Any]:
 
 
 def count_in(page: Any) -> int:
-    found = re.search(r'data-watch="[^"]*groups.unread"( hidden)?>(\d+)<', page.text)
-    assert found is not None
-    return int(found[2])
+    match = re.search(r'data-watch="[^"]*groups.unread"( hidden)?>(\d+)<', page.text)
+    assert match is not None
+    return int(match[2])
 
 
 def test_the_form_for_a_new_group_explains_groups(visit: Visit) -> None:
@@ -67,12 +67,14 @@ def test_a_group_is_created_with_a_name_and_selected_people(visit: Visit, writer
         bert.write(type="about", about=bert.id, name="Bert")
         await site.receive(anna, bert)
         field = f"to-{segment_of(anna.id)}"
-        found = await site.post("/groups/new", {"name": "Kin", "act": "find", "find": "anna"})
-        assert f'name="{field}" value="yes">' in found.text
-        assert 'value="Kin"' in found.text
-        assert 'value="anna"' in found.text
-        kept = await site.post("/groups/new", {"act": "find", "find": "Bert", field: "yes"})
-        assert f'name="{field}" value="yes" checked>' in kept.text
+        search = await site.post("/groups/new", {"name": "Kin", "act": "find", "find": "anna"})
+        assert f'name="{field}" value="yes">' in search.text
+        assert 'value="Kin"' in search.text
+        assert 'value="anna"' in search.text
+        second_search = await site.post(
+            "/groups/new", {"act": "find", "find": "Bert", field: "yes"}
+        )
+        assert f'name="{field}" value="yes" checked>' in second_search.text
         path = await create(site, "Kin", **{field: "yes"})
         page = (await site.get(path)).text
         assert re.search(r"<bdi>Kin</bdi></h1>.*2 members can read this", page)
@@ -135,9 +137,9 @@ def test_only_members_read_threads_and_replies(visit: Visit) -> None:
         page = (await site.get(thread)).text
         assert page.index(SECRET) < page.index("Where does it stand?")
         (group,) = await site.call("groups.list")
-        (found,) = await stream(site, "groups.threads", group=group["id"])
-        root, reply = found["messages"]
-        assert (found["count"], reply["root"]) == (2, root["key"])
+        (listed_thread,) = await stream(site, "groups.threads", group=group["id"])
+        root, reply = listed_thread["messages"]
+        assert (listed_thread["count"], reply["root"]) == (2, root["key"])
         assert all(isinstance(content, str) for content in site.own_messages())
 
     visit(scene)
@@ -149,17 +151,20 @@ def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
     async def scene(site: Any) -> None:
         anna = writer(1)
         other = writer(2)
-        for each in (anna, other):
-            each.write(type="about", about=each.id, name="Anna")
-            await site.receive(each)
+        for namesake in (anna, other):
+            namesake.write(type="about", about=namesake.id, name="Anna")
+            await site.receive(namesake)
         await site.service.publish(
-            [{"type": "contact", "contact": each.id, "following": True} for each in (anna, other)]
+            [
+                {"type": "contact", "contact": namesake.id, "following": True}
+                for namesake in (anna, other)
+            ]
         )
         path = await create(site, "Kin")
         count = len(site.own_messages())
-        asked = await say(site, path, "Thank you, @Anna and @Zoe")
-        assert "This is not sent yet." in asked.text
-        assert "You know nobody called" in asked.text
+        question = await say(site, path, "Thank you, @Anna and @Zoe")
+        assert "This is not sent yet." in question.text
+        assert "You know nobody called" in question.text
         assert len(site.own_messages()) == count
         sent = await say(site, path, "Thank you, @Anna", **{"who Anna": anna.id})
         assert sent.status_code == 303
@@ -170,9 +175,9 @@ def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
             await site.call("groups.write", message)
         look = await site.call("groups.write", {**message, "dryRun": True})
         assert look["named"][0]["isOpen"]
-        said = await site.call("groups.write", {**message, "mentions": {"Anna": other.id}})
-        opened = await site.call("get", {"id": said["message"]["key"], "private": True})
-        assert [each["link"] for each in opened["content"]["mentions"]] == [other.id]
+        written = await site.call("groups.write", {**message, "mentions": {"Anna": other.id}})
+        opened = await site.call("get", {"id": written["message"]["key"], "private": True})
+        assert [mention["link"] for mention in opened["content"]["mentions"]] == [other.id]
 
     visit(scene)
 
@@ -194,9 +199,9 @@ def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
         assert re.search(r"\[list.txt\]\(&.*\?unbox=.*\.boxs\)", group["last"]["text"])
         assert 'download="list.txt"' in (await site.get(path)).text
         blobs = site.service.home.directory / "blobs"
-        files = [each.read_bytes() for each in blobs.rglob("*") if each.is_file()]
+        files = [file.read_bytes() for file in blobs.rglob("*") if file.is_file()]
         assert files
-        assert not any(SECRET.encode() in each for each in files)
+        assert not any(SECRET.encode() in data for data in files)
 
     visit(scene)
 
@@ -233,10 +238,10 @@ def test_an_invitation_says_who_sends_it_and_who_started_the_group(
         carl = writer(3)
         carl.write(type="about", about=carl.id, name="Carl")
         await site.receive(carl)
-        found = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": "carl"})
-        assert "1 person cannot be invited" in found.text
-        assert "does not follow whoever created the group" in found.text
-        assert f'name="to-{segment_of(carl.id)}"' not in found.text
+        search = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": "carl"})
+        assert "1 person cannot be invited" in search.text
+        assert "does not follow whoever created the group" in search.text
+        assert f'name="to-{segment_of(carl.id)}"' not in search.text
 
     visit(scene)
 
@@ -290,8 +295,8 @@ def test_only_people_who_have_not_written_can_be_invited_again(visit: Visit, mem
         bert.say("Here")
         cleo.writer.write(type="contact", contact=anna.id, following=True)
         await join(site, anna, bert, cleo)
-        found = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": cleo.id})
-        assert "has not written yet" in found.text
+        search = await site.post(f"{path_of(anna)}/invite", {"act": "find", "find": cleo.id})
+        assert "has not written yet" in search.text
         await site.call("groups.invite", {"group": anna.group.id, "people": [cleo.id]})
         with pytest.raises(ApiError, match="already"):
             await site.call("groups.invite", {"group": anna.group.id, "people": [bert.id]})
@@ -323,10 +328,10 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
     async def scene(site: Any) -> None:
         anna = member(1)
         bert = member(2)
-        for each, text in ((anna, "from anna"), (bert, "from bert")):
-            each.invite(site.own)
-            each.say(text)
-            await join(site, each)
+        for inviter, text in ((anna, "from anna"), (bert, "from bert")):
+            inviter.invite(site.own)
+            inviter.say(text)
+            await join(site, inviter)
         assert count_in(await site.get("/people")) == 2
         (thread,) = (await site.get(f"{path_of(bert)}.json")).json()["threads"]
         await site.get(f"{path_of(bert)}/thread/{segment_of(thread['key'])}")
@@ -374,7 +379,7 @@ def test_whoever_writes_with_a_key_that_was_passed_on_is_no_member(
         await site.receive(carl.writer)
         page = (await site.get(path_of(anna))).text
         assert page.count("not a member") == 1
-        (marked,) = (each for each in page.split("<article") if "not a member" in each)
+        (marked,) = (article for article in page.split("<article") if "not a member" in article)
         assert "<p>from carl</p>" in marked
 
     visit(scene)
@@ -485,7 +490,7 @@ def test_text_by_others_is_escaped(visit: Visit, member: Any) -> None:
         path = path_of(anna)
         paths = ["/groups", path, f"{path}/thread/{segment_of(root)}"]
         paths += [f"{path}/{name}" for name in ("people", "invite", "leave")]
-        for page in [*before, *[await site.get(each) for each in paths]]:
+        for page in [*before, *[await site.get(page_path) for page_path in paths]]:
             assert page.status_code == 200
             assert html.escape("<script>alert(1)</script>{{ 7 * 7 }}") in page.text
             assert "<script>alert" not in page.text
@@ -577,22 +582,22 @@ def test_invitations_of_unknown_people_are_requests(
     async def scene(site: Any) -> None:
         anna, *others = map(member, range(1, 5))
         await site.service.publish([encode_follow(anna.id)])
-        for each in (anna, *others):
-            each.invite(site.own, anna.id, text="Come")
-            each.write_to(site.own, "We are in one group now")
-            await site.receive(each.writer)
+        for inviter in (anna, *others):
+            inviter.invite(site.own, anna.id, text="Come")
+            inviter.write_to(site.own, "We are in one group now")
+            await site.receive(inviter.writer)
         page = await site.get("/groups")
         assert (count_in(page), page.text.count("invites you to a group")) == (1, 1)
         listed = await site.call("groups.invitations")
-        marks = [(each["invitedBy"], each["isRequest"]) for each in listed]
+        marks = [(group["invitedBy"], group["isRequest"]) for group in listed]
         assert marks == [(anna.id, False), (others[2].id, True), (others[1].id, True)]
         peer = site.service.peer_for("groups")
-        assert [(each.author, each.is_request) for each in await news.items(peer, 0)] == marks
+        assert [(entry.author, entry.is_request) for entry in await news.items(peer, 0)] == marks
 
         await join(site, others[2])
-        assert others[2].id not in [each.author for each in await news.items(peer, 0)]
+        assert others[2].id not in [entry.author for entry in await news.items(peer, 0)]
         chats = await site.call("private.conversations")
-        known = {each["people"][0] for each in chats if not each["isRequest"]}
+        known = {chat["people"][0] for chat in chats if not chat["isRequest"]}
         assert known == {anna.id, others[2].id}
 
     visit(scene)

@@ -24,7 +24,7 @@ async def talk(site: Any, anna: Any) -> tuple[Any, Any]:
 
 async def found(site: Any, query: str) -> set[str]:
     answer = await site.call("social.search", {"query": query})
-    return {each["message"]["key"] for each in answer["found"]}
+    return {hit["message"]["key"] for hit in answer["found"]}
 
 
 def test_private_posts_are_found_only_when_asked_for(visit: Visit, member: Any) -> None:
@@ -68,10 +68,10 @@ def test_a_private_message_gets_no_public_reply_or_reaction(visit: Visit, member
         anna = member(1)
         in_group, direct = await talk(site, anna)
         before = site.service.store.log.received(site.own)
-        for key, way in ((in_group, f"--group {anna.group.id}"), (direct, f"--to {anna.id}")):
+        for key, option in ((in_group, f"--group {anna.group.id}"), (direct, f"--to {anna.id}")):
             with pytest.raises(ApiError, match="reply would be public") as refused:
                 await site.call("social.post", {"text": "I saw it", "root": key})
-            assert refused.value.hint.endswith(way)
+            assert refused.value.hint.endswith(option)
             with pytest.raises(ApiError, match="reaction would be public"):
                 await site.call("social.vote", {"id": key})
             page = await site.post("/write", {"text": "I saw it", "root": key, "act": "publish"})

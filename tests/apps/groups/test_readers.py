@@ -41,7 +41,7 @@ def test_a_removed_feed_takes_no_member_away(
     async def scene(site: Any) -> None:
         people.extend(await join(site, member))
         group = people[0].group
-        feeds = {each.id for each in people}
+        feeds = {person.id for person in people}
         assert "4 members can read this." in await page_of(site, group)
         await remove(site, people[removed].id)
         assert "At least 4 people can read this." in await page_of(site, group)

@@ -16,12 +16,12 @@ TANGLES = {"group": {"root": KEYS[1], "previous": [KEYS[1]]}}
 
 
 def test_a_message_is_read_back_as_it_was_written() -> None:
-    for said in (
+    for post in (
         PostContent("a"),
         PostContent("b", KEYS[0], (KEYS[1],)),
         PostContent("c", KEYS[0], tuple(KEYS[1:4])),
     ):
-        assert parse_post_content(encode_post_content(said)) == said
+        assert parse_post_content(encode_post_content(post)) == post
 
 
 def test_members_of_the_wrong_type_count_as_absent() -> None:
@@ -73,9 +73,9 @@ def test_an_addition_to_another_group_is_ignored() -> None:
 
 
 def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
-    root, one, two, three = KEYS[:4]
-    causes = {root: [], one: [root], two: [root], three: [one, root]}
-    assert branch_of_answer(root, causes) == (three, two)
+    root, first, second, third = KEYS[:4]
+    causes = {root: [], first: [root], second: [root], third: [first, root]}
+    assert branch_of_answer(root, causes) == (third, second)
     assert branch_of_answer(root, {}) == (root,)
     many = {root: [], **{key: [root] for key in KEYS[1:]}}
     assert len(branch_of_answer(root, many)) == BRANCH_MAX

@@ -22,14 +22,14 @@ class Street:
         ana.say(type="about", about=ana.group.root, name="Mill Lane")
         self.circle = self.last = ana.say(type="circle", name="Mill Lane")
         ana.invite(site.own, self.cruz.id, self.neil.id, text="Mill Lane")
-        for place, (each, name) in enumerate(self.people.items(), 13):
-            fields = {"nickname": name, "host": None, "profile": {"place": str(place)}}
-            each.say(type="circle-member", circle=self.circle, joined=True, **fields)
+        for house_number, (neighbour, name) in enumerate(self.people.items(), 13):
+            fields = {"nickname": name, "host": None, "profile": {"place": str(house_number)}}
+            neighbour.say(type="circle-member", circle=self.circle, joined=True, **fields)
         self.record(add=[self.cruz.id, self.neil.id, site.own])
 
     def record(self, **changes: Any) -> None:
-        place = {"circle": self.circle, "root": self.circle, "after": self.last}
-        self.last = self.ana.say(type="circle", **place, **changes)
+        position = {"circle": self.circle, "root": self.circle, "after": self.last}
+        self.last = self.ana.say(type="circle", **position, **changes)
 
     async def join(self) -> None:
         await self.receive()
@@ -39,7 +39,7 @@ class Street:
         self.site.service.store.local.set_setting("public-network", False)
 
     async def receive(self) -> None:
-        await self.site.receive(*(each.writer for each in self.people))
+        await self.site.receive(*(person.writer for person in self.people))
 
     async def page(self, path: str = "") -> str:
         page = await self.site.get(path if path.startswith("/") else self.path + path)
@@ -104,23 +104,26 @@ def test_cards_and_what_search_finds(visit: Visit, member: Any) -> None:
         cards = [cruz.say("To lend: Ladder", card=offer), street.ana.say("Off", card=party)]
         forged = [street.neil.say("Plain", card=party), street.ana.say("Plain", card=offer)]
         missing = f"%{'A' * 43}=.sha256"
-        forged += [cruz.say("Plain", card=each) for each in (public, cards[0], missing, [1])]
+        forged += [cruz.say("Plain", card=card) for card in (public, cards[0], missing, [1])]
         await street.join()
         page = await street.page()
         assert [key for key in (*cards, *forged) if "chat-card" in line_of(page, key)] == cards
         assert all("<p>Plain</p>" in line_of(page, key) for key in forged)
-        asked = {"act": "lines", "has": ".".join(re.findall('data-stamp="([^"]+)', page))}
-        assert "chat-bubble" not in (await site.post(f"{street.path}?part=1", asked)).text
+        form = {"act": "lines", "has": ".".join(re.findall('data-stamp="([^"]+)', page))}
+        assert "chat-bubble" not in (await site.post(f"{street.path}?part=1", form)).text
         cruz.say(type="about", about=party, branch=[party], title="Feast")
         await street.receive()
-        assert "Feast" in line_of((await site.post(f"{street.path}?part=1", asked)).text, party)
+        assert "Feast" in line_of((await site.post(f"{street.path}?part=1", form)).text, party)
         for query, key in (("green", party), ("baker's", party), ("ladder", offer)):
-            found = await street.page(f"/search?q={query}")
-            assert (found.count('<article class="grow">'), segment_of(key) in found) == (1, True)
-            assert not re.search("fair|Search tips|#channels|were searched", found)
+            search_page = await street.page(f"/search?q={query}")
+            assert (
+                search_page.count('<article class="grow">'),
+                segment_of(key) in search_page,
+            ) == (1, True)
+            assert not re.search("fair|Search tips|#channels|were searched", search_page)
         for query in ("o'neil", "o\u02bcneil", "%2315"):
-            found = words_in(await street.page(f"/search?q={query}"))
-            assert ("Neil · No." in found, "Cruz" in found) == (True, False)
+            search_page = words_in(await street.page(f"/search?q={query}"))
+            assert ("Neil · No." in search_page, "Cruz" in search_page) == (True, False)
 
     visit(scene)
 
@@ -154,7 +157,7 @@ def test_joins_mentions_and_the_bell(visit: Visit, member: Any) -> None:
         stranger.writer.write({"type": "about", "about": stranger.id, "name": "Maria"})
         await site.receive(stranger.writer)
         offered = re.findall('name="to-([^"]*)', await street.page("/private/new?name=Maria"))
-        assert offered == [segment_of(each.id) for each in (street.cruz, street.neil)]
+        assert offered == [segment_of(person.id) for person in (street.cruz, street.neil)]
 
     visit(scene)
 

@@ -22,14 +22,14 @@ TABLES = ("groups_threads", "groups_said", "groups_names", "groups_inviters")
 
 
 def content(kind: str, group: str, root: Any, feed: str, name: Any) -> Any:
-    said = {
+    fields = {
         "post": {"text": SECRET, "root": root},
         "about": {"about": group, "name": name},
         "group/add-member": {"version": "v1", "groupKey": "A" * 43 + "=", "root": KEYS[0]},
         "poll": {"root": root},
     }[kind]
     tangles = {"group": TANGLE, "members": TANGLE}
-    return {"type": kind, "recps": [group, feed], "tangles": tangles, **said}
+    return {"type": kind, "recps": [group, feed], "tangles": tangles, **fields}
 
 
 contents = st.builds(
@@ -42,10 +42,10 @@ contents = st.builds(
 )
 
 
-def row(number: int, feed: int, said: Any, group: str | None, claimed_ms: float = 1.5e12) -> Any:
+def row(number: int, feed: int, body: Any, group: str | None, claimed_ms: float = 1.5e12) -> Any:
     key = msg_id_from_bytes(number.to_bytes(32, "big"))
-    kind = said["type"] if isinstance(said, dict) else None
-    return FoldRow(number, key, FEEDS[feed], number, claimed_ms, 1.6e12, said, kind, group)
+    kind = body["type"] if isinstance(body, dict) else None
+    return FoldRow(number, key, FEEDS[feed], number, claimed_ms, 1.6e12, body, kind, group)
 
 
 def folded(batches: list[list[FoldRow]]) -> dict[str, list[Any]]:
@@ -64,8 +64,8 @@ def test_order_and_repetition_do_not_matter(
     written: list[tuple[int, Any, int]], rng: random.Random
 ) -> None:
     rows = [
-        row(number, feed, said, said["recps"][0], 1.5e12 + hour * 3.6e6)
-        for number, (feed, said, hour) in enumerate(written, 1)
+        row(number, feed, body, body["recps"][0], 1.5e12 + hour * 3.6e6)
+        for number, (feed, body, hour) in enumerate(written, 1)
     ]
     again = [*rows, *rng.sample(rows, len(rows) // 2)]
     rng.shuffle(again)
@@ -76,28 +76,30 @@ def test_order_and_repetition_do_not_matter(
 def test_a_thread_stores_authors_and_no_text() -> None:
     first = row(1, 0, content("post", GROUPS[0], None, FEEDS[0], ""), GROUPS[0])
     answer = row(2, 1, content("post", GROUPS[0], first.key, FEEDS[0], ""), GROUPS[0], 1.4e12)
-    found = folded([[first, answer]])
-    place = (group_mark(GROUPS[0]), msg_key_bytes(first.key))
-    assert found["groups_threads"] == [(*place, 1_500_000_000_000, 1, 2, "post")]
-    assert found["groups_said"] == [
-        (*place, 1, feed_mark(FEEDS[0]), "post", 1_500_000_000_000),
-        (*place, 2, feed_mark(FEEDS[1]), "post", 1_400_000_000_000),
+    tables = folded([[first, answer]])
+    thread = (group_mark(GROUPS[0]), msg_key_bytes(first.key))
+    assert tables["groups_threads"] == [(*thread, 1_500_000_000_000, 1, 2, "post")]
+    assert tables["groups_said"] == [
+        (*thread, 1, feed_mark(FEEDS[0]), "post", 1_500_000_000_000),
+        (*thread, 2, feed_mark(FEEDS[1]), "post", 1_400_000_000_000),
     ]
 
 
 def test_only_the_key_of_a_group_puts_a_message_into_it() -> None:
     """Anybody who knows a group's id can send a member a message that pretends to be for it."""
     kinds = ("post", "about", "group/add-member")
-    said = [content(kind, GROUPS[0], None, FEEDS[0], "Kin") for kind in kinds]
-    rows = [row(number, 0, each, None) for number, each in enumerate(said, 1)]
+    bodies = [content(kind, GROUPS[0], None, FEEDS[0], "Kin") for kind in kinds]
+    rows = [row(number, 0, body, None) for number, body in enumerate(bodies, 1)]
     assert folded([rows]) == {table: [] for table in TABLES}
 
 
 def test_folding_again_corrects_the_times_of_a_clock_that_was_ahead() -> None:
     def rows(received_ms: float) -> list[Any]:
-        said = [content(kind, GROUPS[0], KEYS[0], FEEDS[0], "Kin") for kind in ("post", "about")]
-        made = [row(number, 0, each, GROUPS[0], 1.7e12) for number, each in enumerate(said, 4)]
-        return [replace(each, received_ms=received_ms) for each in made]
+        bodies = [content(kind, GROUPS[0], KEYS[0], FEEDS[0], "Kin") for kind in ("post", "about")]
+        originals = [
+            row(number, 0, body, GROUPS[0], 1.7e12) for number, body in enumerate(bodies, 4)
+        ]
+        return [replace(original, received_ms=received_ms) for original in originals]
 
     later = row(6, 1, content("post", GROUPS[0], KEYS[0], FEEDS[0], ""), GROUPS[0], 1.55e12)
     assert folded([rows(1.7e12), [later], rows(1.5e12)]) == folded([rows(1.5e12), [later]])

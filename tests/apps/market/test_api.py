@@ -62,7 +62,7 @@ def test_no_repr_shows_a_private_note() -> None:
         accounts.DisputeEntry,
         accounts.CorrectEntry,
     )
-    assert SECRET not in repr([each.parse([members]) for each in types])
+    assert SECRET not in repr([request_type.parse([members]) for request_type in types])
 
 
 def test_loose_forms_work_and_amounts_stay_exact(visit: Visit, writer: Any) -> None:

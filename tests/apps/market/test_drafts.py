@@ -15,25 +15,25 @@ ADD = "/market/add"
 async def form_at(site: Any, path: str) -> dict[str, str]:
     """Return the text fields of a page's first form that keeps a draft."""
     form = (await site.get(path)).text.partition("data-sealed")[2].partition("</form>")[0]
-    found = re.findall(r'<input(?! type="radio")[^>]* name="([^"]+)" value="([^"]*)"', form)
-    return {name: html.unescape(value) for name, value in found}
+    fields = re.findall(r'<input(?! type="radio")[^>]* name="([^"]+)" value="([^"]*)"', form)
+    return {name: html.unescape(value) for name, value in fields}
 
 
 def test_two_devices_keep_their_offers_apart_until_each_is_sent_or_discarded(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         await site.post("/market/draft", {**await form_at(site, ADD), "title": "Lad"})
-        one, other = await form_at(site, ADD), await form_at(site, ADD)
-        assert one["title"] == "Lad"
-        for form, title in ((one, "Ladd"), (other, "Lad"), (other, "Ladle"), (one, "Ladder")):
+        first, second = await form_at(site, ADD), await form_at(site, ADD)
+        assert first["title"] == "Lad"
+        for form, title in ((first, "Ladd"), (second, "Lad"), (second, "Ladle"), (first, "Ladder")):
             form["title"] = title
             await site.post("/market/draft", form)
         saved = site.service.store.local.drafts.all()
         assert (len(saved), "Ladder" in str(saved)) == (2, False)
         assert "Ladder" not in (await site.get(f"{ADD}.json")).text
 
-        assert (await site.post(ADD, {**one, "price": "much"})).status_code == 400
+        assert (await site.post(ADD, {**first, "price": "much"})).status_code == 400
         assert (await form_at(site, ADD))["price"] == "much"
-        assert (await site.post(ADD, one)).status_code == 303
+        assert (await site.post(ADD, first)).status_code == 303
         left = await form_at(site, ADD)
         assert left["title"] == "Ladle"
         gone = await site.post("/market/draft", {**left, "discard": "//example.org/"})

@@ -179,7 +179,9 @@ def check_matters_for_removal(street: Street) -> None:
 def check_offers(street: Street) -> None:
     def ladders() -> list[Any]:
         lists = (street.ben.call(ListOffers(circle=key)) for key in (street.circle, None))
-        in_circle, anywhere = ([o.author for o in found if o.title == "Ladder"] for found in lists)
+        in_circle, anywhere = (
+            [o.author for o in offers if o.title == "Ladder"] for offers in lists
+        )
         assert in_circle == anywhere
         return in_circle
 
@@ -235,8 +237,8 @@ def check_exports(peer: RunningPeer, key: str) -> None:
             summed[node["resourceInventoriedAs"]] -= amount
             summed[node["toResourceInventoriedAs"]] += amount
     if peer.id in balances:
-        shown = Counter({f"{to_uri(key)}#{to_uri(f)}": value for f, value in balances.items()})
-        assert stated == summed == shown
+        displayed = Counter({f"{to_uri(key)}#{to_uri(f)}": value for f, value in balances.items()})
+        assert stated == summed == displayed
 
 
 @pytest.mark.parametrize("history", [*EVENTS, *PAIRS])
@@ -441,9 +443,9 @@ def test_a_name_in_a_bill_means_the_only_member_who_has_it() -> None:
     with street_after("replaced") as street:
         for key in (street.first_key, street.bea):
             key.call("publish", {"type": "about", "about": key.id, "name": "Bea"})
-        for place in (("--circle", street.circle), ("--account", street.money)):
+        for option in (("--circle", street.circle), ("--account", street.money)):
             result = street.ben.run(
-                "market", "account", "split", "8", "Tea", "Bea", *place, "--json"
+                "market", "account", "split", "8", "Tea", "Bea", *option, "--json"
             )
             assert [s["person"] for s in json.loads(result.stdout)["shares"]] == [street.bea.id]
 

@@ -32,8 +32,8 @@ HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
 
 @pytest.fixture(scope="module")
 def running() -> Iterator[Street]:
-    with peers(3) as found:
-        yield found
+    with peers(3) as neighbours:
+        yield neighbours
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +48,9 @@ def street(running: Street) -> Iterator[Street]:
     first = log.last_no + 1
     yield running
     new = map(content_of, log.at_numbers([*range(first, log.last_no + 1)]))
-    assert [each for each in new if isinstance(each, dict) and each["type"] != "contact"] == []
+    assert [
+        content for content in new if isinstance(content, dict) and content["type"] != "contact"
+    ] == []
 
 
 def offer(peer: RunningPeer, circle: str, title: str, way: str = "lend", **more: Any) -> Any:
@@ -56,12 +58,12 @@ def offer(peer: RunningPeer, circle: str, title: str, way: str = "lend", **more:
 
 
 def titles(peer: RunningPeer, circle: str | None) -> list[str]:
-    return [each.title for each in peer.call(ListOffers(circle=circle))]
+    return [listed.title for listed in peer.call(ListOffers(circle=circle))]
 
 
 def news(peer: RunningPeer, key: str) -> list[str]:
     items = peer.call(ListActivity(unread=True, limit=100)).items
-    return [each.detail for each in items if each.link == offer_path(key) and each.is_private]
+    return [entry.detail for entry in items if entry.link == offer_path(key) and entry.is_private]
 
 
 def press(peer: RunningPeer, path: str, label: str) -> str:
@@ -96,10 +98,10 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
     assert "On loan" in text_of(ana.get(chat)).rpartition(HOSTILE)[2]
     assert f"You still have to return “{HOSTILE}” to" in text_of(cy.get(f"{home}/settings"))
     for path in (LOANS_PATH, offer_path(ladder.id)):
-        shown = text_of(cy.get(path))
-        assert HOSTILE in shown
-        assert "Borrowed from" in shown
-        assert not re.search("price|deal|witness", shown, re.IGNORECASE)
+        text = text_of(cy.get(path))
+        assert HOSTILE in text
+        assert "Borrowed from" in text
+        assert not re.search("price|deal|witness", text, re.IGNORECASE)
     cy.call("moderation.mute", {"id": bea.id})
     press(bea, home, "It is back")
     assert news(cy, ladder.id) == ["{name} has it back"]
@@ -173,7 +175,7 @@ def test_a_gift_and_a_need_leave_the_list(street: Street, lane: str) -> None:
         deal = bea.call(AcceptOffer(key)).id
         ana.call(TakeStep(deal, "agree"))
         giver.call(TakeStep(deal, "finish"))
-        assert all(case.deal.id != deal for each in (ana, bea) for case in each.call(ListDeals()))
+        assert all(case.deal.id != deal for peer in (ana, bea) for case in peer.call(ListDeals()))
     assert not re.search("Tomatoes|Tent", text_of(bea.get(circle_offers_path(lane))))
 
 
@@ -194,8 +196,10 @@ def test_pictures_and_changes_keep_the_readers(street: Street, lane: str, tmp_pa
     (tmp_path / "saw.svg").write_text("<svg onload='alert(1)'/>")
 
     def attach(name: str, is_private: bool) -> Any:
-        found: Any = ana.call("blobs.attach", {"path": str(tmp_path / name), "private": is_private})
-        return found["link"]
+        attached: Any = ana.call(
+            "blobs.attach", {"path": str(tmp_path / name), "private": is_private}
+        )
+        return attached["link"]
 
     with refused("must be encrypted"):
         offer(ana, lane, "Saw", image=attach("saw.png", False))
@@ -305,18 +309,18 @@ def test_offers_outlast_a_new_key_and_a_continuation(street: Street) -> None:
 def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> None:
     ana, bea, cy = street
     yard = found_circle(*street, name="Yard", is_private=True)
-    lent, asked = (offer(cy, yard, title) for title in ("Hose", "Spade"))
+    lent, requested = (offer(cy, yard, title) for title in ("Hose", "Spade"))
     cy.call(TakeStep(ana.call(AcceptOffer(lent)).id, "agree"))
-    ana.call(AcceptOffer(asked))
+    ana.call(AcceptOffer(requested))
     ana.call(circles.Replace(yard, bea.id, cy.id))
-    assert news(ana, asked) == [UNLISTED]
+    assert news(ana, requested) == [UNLISTED]
     assert "has a new identity" in news(ana, lent)[0]
     assert "Completed" in press(ana, offer_path(lent), "I gave it back")
     page = text_of(bea.get(LOANS_PATH))
     assert "Spade To borrow · Yard List it again Hose May still be on loan" in page
     assert "Only your old identity can read to whom" in page
-    for each in (bea, bea, ana):
-        each.post(f"{offer_path(asked)}/again", {})
+    for peer in (bea, bea, ana):
+        peer.post(f"{offer_path(requested)}/again", {})
     assert titles(ana, yard) == ["Spade"]
 
 

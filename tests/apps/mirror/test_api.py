@@ -23,8 +23,8 @@ REFUSED = [
 def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
     async def scene(site: Any) -> None:
         before = site.own_messages()
-        for method, members, word in REFUSED:
-            with pytest.raises(ApiError, match=word) as caught:
+        for method, members, reason in REFUSED:
+            with pytest.raises(ApiError, match=reason) as caught:
                 await site.call(method, members)
             assert caught.value.slug == "usage", (method, members)
         assert site.own_messages() == before
@@ -49,6 +49,8 @@ def test_the_own_id_among_others_is_left_out(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1).id
         await site.call("mirror.add", {"ids": [site.own, anna]})
-        assert [each.id async for each in api.List().stream(OfflineClient(site.service))] == [anna]
+        assert [entry.id async for entry in api.List().stream(OfflineClient(site.service))] == [
+            anna
+        ]
 
     visit(scene)

@@ -28,10 +28,10 @@ A, B, C = sorted(map(lab_feed_id, range(3)))
 
 async def states(site: Any) -> dict[str, str]:
     entries: Any = OfflineClient(site.service).source("mirror.list")
-    found = {each["id"]: each["state"] async for each in entries}
-    kept = {feed for feed, state in found.items() if state not in {"blocked", "no-place"}}
-    assert set(site.service.shell.core.wanted()) == {site.own, *kept}
-    return found
+    by_feed = {entry["id"]: entry["state"] async for entry in entries}
+    mirrored = {feed for feed, state in by_feed.items() if state not in {"blocked", "no-place"}}
+    assert set(site.service.shell.core.wanted()) == {site.own, *mirrored}
+    return by_feed
 
 
 def test_lists_fold_alike_in_any_order() -> None:
@@ -42,13 +42,15 @@ def test_lists_fold_alike_in_any_order() -> None:
         {"copies": {A: 4}},
         {"feeds": {A: True, B: -1, C: 2**70}},
     ]
-    rows = [FoldRow(n, MsgId(""), A, n, 0, 0, each, "mirror") for n, each in enumerate(contents)]
+    rows = [
+        FoldRow(n, MsgId(""), A, n, 0, 0, content, "mirror") for n, content in enumerate(contents)
+    ]
     for order in (rows, rows[::-1] * 2):
         db = apsw.Connection("")
         db.execute(ListsView.schema)
         ListsView().fold(db, order)
-        found = db.execute("SELECT feed, held, is_listed FROM mirror_lists ORDER BY 1").fetchall()
-        assert found == [(A, 4, 0), (B, None, 0), (C, 0, 1)]
+        stored = db.execute("SELECT feed, held, is_listed FROM mirror_lists ORDER BY 1").fetchall()
+        assert stored == [(A, 4, 0), (B, None, 0), (C, 0, 1)]
 
 
 def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) -> None:
@@ -111,14 +113,14 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
         author, whole, behind, empty, old, blocked, stranger = people = [*map(writer, range(1, 8))]
         author.write(type="post", text="one")
         claims = {author: 1, whole: 3, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
-        for each, held in claims.items():
-            said_ms = int(time.time()) * 1000 - (91 * 86_400_000 if each is old else 0)
-            each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
-        await site.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
+        for holder, held in claims.items():
+            said_ms = int(time.time()) * 1000 - (91 * 86_400_000 if holder is old else 0)
+            holder.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
+        await site.call("mirror.add", {"ids": [person.id for person in people[:-1]]})
         await site.call("moderation.block", {"id": blocked.id})
         await site.receive(*people)
         copies = await site.call("mirror.copies", {"id": author.id})
-        assert {each["id"] for each in copies["holders"]} == {site.own, whole.id, behind.id}
+        assert {holder["id"] for holder in copies["holders"]} == {site.own, whole.id, behind.id}
         page = await site.get(f"/mirror/{segment_of(author.id)}")
         assert "Copies: 3, up to date: 1" in page.text
         thread = await site.get(f"/thread/{segment_of(whole.messages[0].key)}")

@@ -80,7 +80,7 @@ def test_every_order(visit: Any) -> None:
                 state = after(state, step)
             await site.receive()
             contacts = own_contacts(peer, {feed})
-            public = [each.value for each in contacts if not each.is_private]
+            public = [contact.value for contact in contacts if not contact.is_private]
             assert (public == [FOLLOWS]) == (state.public == FOLLOWS), order
             assert (public == [BLOCKS]) == (state.public == BLOCKS), order
             assert not public or {"follow", "block"} & {*order}, order

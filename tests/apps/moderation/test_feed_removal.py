@@ -52,9 +52,11 @@ def test_the_page_names_what_is_affected_and_removes(visit: Any, writer: Any) ->
         before = store.log.file_bytes()[0]
         for fields in ({"private": "yes"}, {}):
             assert (await site.post(path, {"act": "remove", **fields})).status_code == 303
-        assert [type(each) for each in site.own_messages()] == [dict, str, str], "blocked privately"
+        assert [type(content) for content in site.own_messages()] == [dict, str, str], (
+            "blocked privately"
+        )
         assert (store.log.received(anna.id), store.log.received(bo.id)) == (0, 1)
-        assert [store.blobs.size(each) for each in (hers, shared, pinned)] == [None, 100, 100]
+        assert [store.blobs.size(blob) for blob in (hers, shared, pinned)] == [None, 100, 100]
         assert store.log.file_bytes()[0] < before / 2
         await site.receive()
         assert "none of their messages" in (await site.get(path)).text
@@ -97,14 +99,14 @@ def test_only_what_the_owner_agreed_to_exempts(
         terms = {"giver": site.own, "taker": taker.id, "title": "Saw", "mode": "give", "salt": "s"}
         deal = taker.write(type="market/accept", offer=key, **terms)
         coder.write(type="git-repo", name="tools")
-        for each in (member, partner):
-            each.write(type="post", text="Hello")
+        for author in (member, partner):
+            author.write(type="post", text="Hello")
         await site.receive(*people)
         group = await site.call("groups.create", {"name": "Choir"})
         await site.service.groups.invite(group["id"], [member.id])
         proposal = {"people": [partner.id], "limit": "10 hours", "name": "Garden"}
         await site.call("market.accounts.propose", proposal)
-        assert [await ties(each) for each in people] == [
+        assert [await ties(person) for person in people] == [
             [("group", "Choir")],
             [("account", "Garden")],
             [("deal", "Saw")],
@@ -131,10 +133,10 @@ def test_in_the_terminal(visit: Any, writer: Any, tmp_path: Path) -> None:
     listed = run("storage", "--per-feed", "1,5 GB").stdout
     assert (anna.id[:7] in listed, "The limit per feed is 1.5 GB." in listed) == (True, True)
     assert run("storage", "--per-feed", "5 kg").returncode == 2
-    asked = run("block", anna.id, "--remove")
-    assert (asked.returncode, "messages 20 " in asked.stdout) == (6, True)
+    refused = run("block", anna.id, "--remove")
+    assert (refused.returncode, "messages 20 " in refused.stdout) == (6, True)
     assert run("block", anna.id, "--remove", "--yes", "--dry-run").returncode == 0
-    assert [each["id"] for each in json.loads(run("storage", "--json").stdout)["feeds"]] == [
+    assert [feed["id"] for feed in json.loads(run("storage", "--json").stdout)["feeds"]] == [
         anna.id
     ]
     removed = json.loads(run("block", anna.id, "--remove", "--yes", "--json").stdout)

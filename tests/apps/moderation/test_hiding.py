@@ -22,11 +22,11 @@ def test_only_followed_people_count_towards_the_threshold(followed: int, needed:
 def test_own_choices_come_before_those_of_others() -> None:
     follows = frozenset(OTHERS[:5])
     friend = OTHERS[4]
-    shown = OTHERS[9]
-    blockers = dict.fromkeys((ME, TROLL, friend, shown), OTHERS[:4])
-    chosen = Choices({TROLL: Mute()}, lists=frozenset(OTHERS[:1]), shown=frozenset({shown, TROLL}))
+    exempt = OTHERS[9]
+    blockers = dict.fromkeys((ME, TROLL, friend, exempt), OTHERS[:4])
+    chosen = Choices({TROLL: Mute()}, lists=frozenset(OTHERS[:1]), shown=frozenset({exempt, TROLL}))
     causes = hidden_people(ME, follows, chosen, blockers)
-    assert {feed: each.kind for feed, each in causes.items()} == {TROLL: "mute"}
+    assert {feed: cause.kind for feed, cause in causes.items()} == {TROLL: "mute"}
 
 
 @pytest.mark.parametrize(

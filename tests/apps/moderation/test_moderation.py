@@ -63,16 +63,20 @@ def test_a_mute_hides_until_it_ends(
         for _ in range(2):
             await send(site, path, until="2100-01-31", **fields)
         assert (len(site.own_messages()), last_private(site)["type"]) == (2, "lichen-fact")
-        assert [each for each in places if "Zebra" in await text(site, each)] == []
-        shown = await text(site, "/?hidden")
-        assert ("Zebra" in shown, why in shown, "My secret" in shown) == (True, True, False)
+        assert [path for path in places if "Zebra" in await text(site, path)] == []
+        with_hidden = await text(site, "/?hidden")
+        assert ("Zebra" in with_hidden, why in with_hidden, "My secret" in with_hidden) == (
+            True,
+            True,
+            False,
+        )
         assert "My secret" in await text(site, "/moderation")
-        for each in (f"{thread}?hidden", f"/people/{segment_of(anna.id)}"):
-            assert "Zebra" in await text(site, each)
+        for page_path in (f"{thread}?hidden", f"/people/{segment_of(anna.id)}"):
+            assert "Zebra" in await text(site, page_path)
         public = network_of(PublicScriptPeer(site.service, site.service.apps[0]), site.own)
         assert public == public.showing_all()
         monkeypatch.setattr("lichen.people.network.time", SimpleNamespace(time=lambda: 4.2e9))
-        assert [each for each in places if "Zebra" not in await text(site, each)] == []
+        assert [path for path in places if "Zebra" not in await text(site, path)] == []
 
     visit(scene)
 
@@ -82,10 +86,10 @@ def test_blocks_of_others_hide_and_say_why(visit: Any, writer: Any) -> None:
         troll, *friends = map(writer, range(1, 5))
         root = friends[0].write(type="post", text="Bread")
         troll.write(type="post", text="Buy pills", root=root)
-        for number, each in enumerate(friends):
-            await site.call("social.follow", each.id)
-            each.write(type="about", about=each.id, name=f"Friend{number}")
-            each.write(type="contact", contact=troll.id, blocking=True, reason=f"Spam {number}")
+        for number, friend in enumerate(friends):
+            await site.call("social.follow", friend.id)
+            friend.write(type="about", about=friend.id, name=f"Friend{number}")
+            friend.write(type="contact", contact=troll.id, blocking=True, reason=f"Spam {number}")
         await site.receive(troll, *friends[:2])
         person = f"/moderation/{segment_of(troll.id)}"
         listing = f"/moderation/{segment_of(friends[1].id)}/list"
@@ -144,9 +148,9 @@ def test_news_only_counts_private_messages(visit: Any, writer: Any) -> None:
         anna.write(box)
         anna.add(box, time.time() * 1000)
         await site.receive(anna)
-        told = await text(site, "/activity/news?after=0")
-        assert json.loads(told)["news"]["title"] == "1 private message"
-        assert not any(each in told for each in ("Secret", anna.id, segment_of(anna.id)))
+        news = await text(site, "/activity/news?after=0")
+        assert json.loads(news)["news"]["title"] == "1 private message"
+        assert not any(secret in news for secret in ("Secret", anna.id, segment_of(anna.id)))
         await site.call("moderation.mute", {"id": anna.id})
         assert json.loads(await text(site, "/activity/news?after=0"))["news"] is None
 
@@ -171,7 +175,7 @@ def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
 
     visit(scene)
     lichen("mute", "--word", "Finale", "--until", "7d")
-    shown = lichen("hidden")
-    assert ": Red [31m" in shown
-    assert "“finale”  Muted by you.  Until" in shown
+    output = lichen("hidden")
+    assert ": Red [31m" in output
+    assert "“finale”  Muted by you.  Until" in output
     assert "You subscribe to #bread · On the block list of" in lichen("home", "--hidden")

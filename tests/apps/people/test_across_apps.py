@@ -46,7 +46,9 @@ def test_a_lookalike_is_marked_where_people_are_chosen(visit: Any, writer: Any) 
         for path in ("/private/new", "/groups/new", "/articles"):
             assert "look-alike" in (await site.get(path)).text, path
         assert "look-alike" in (await site.post("/suggest", {"typed": "@b"})).text
-        (item,) = [each async for each in OfflineClient(site.service).source("social.thread", key)]
+        (item,) = [
+            entry async for entry in OfflineClient(site.service).source("social.thread", key)
+        ]
         assert item["looksLike"] == bert.id
 
     visit(scene)
@@ -62,14 +64,14 @@ def test_lists_show_what_they_hide_on_request(visit: Any, writer: Any) -> None:
         await site.call("moderation.mute", {"id": anna.id})
         await site.call("moderation.mute", {"word": "spoiler"})
         assert "Muted by you" in (await site.get(f"/message/{segment_of(key)}")).text
-        for path, shown, why in (
+        for path, with_hidden, why in (
             ("/activity", "/activity?hidden", "Muted by you"),
             ("/search?q=finale", "/search?q=finale&amp;hidden", "Muted by you"),
             ("/articles", "/articles?hidden", "Has a word"),
         ):
-            page = (await site.get(shown.replace("&amp;", "&"))).text
+            page = (await site.get(with_hidden.replace("&amp;", "&"))).text
             assert ("Zebra" in page, why in page) == (True, True), path
             page = (await site.get(path)).text
-            assert ("Zebra" in page, f'href="{shown}"' in page) == (False, True), path
+            assert ("Zebra" in page, f'href="{with_hidden}"' in page) == (False, True), path
 
     visit(scene)

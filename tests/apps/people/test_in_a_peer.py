@@ -25,19 +25,19 @@ def follow(author: Any, *feeds: str) -> None:
 
 async def listed(site: Any, kind: str, **more: Any) -> list[str]:
     """Return a list, read one person at a time."""
-    found: list[str] = []
+    feeds: list[str] = []
     while True:
         page = await site.call("social.people", {"kind": kind, "limit": 1, **more})
-        found += [each["id"] for each in page["people"]]
+        feeds += [person["id"] for person in page["people"]]
         if page["before"] is None:
-            return found
+            return feeds
         more["before"] = page["before"]
 
 
 async def token(site: Any) -> dict[str, str]:
     page = await site.post("/settings/data", {"act": "create", "name": "script"})
-    (made,) = re.findall('id="token" value="(.*?)"', page.text)
-    return {"cookie": "", "authorization": f"Bearer {made}"}
+    (secret,) = re.findall('id="token" value="(.*?)"', page.text)
+    return {"cookie": "", "authorization": f"Bearer {secret}"}
 
 
 def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> None:
@@ -64,10 +64,10 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
         assert ("Anna" in atom, SECRET in atom) == (True, False)
 
         await site.call("social.post", {"text": f"@{SECRET.upper()} and [@{SECRET}]({anna.id})"})
-        said = site.own_messages()[-1]
+        published = site.own_messages()[-1]
         link = f"[@Anna(x)]({anna.id})"
-        assert said["text"] == f"{link} and {link}"
-        assert said["mentions"] == [{"link": anna.id, "name": "Anna(x)"}]
+        assert published["text"] == f"{link} and {link}"
+        assert published["mentions"] == [{"link": anna.id, "name": "Anna(x)"}]
         assert SECRET not in str(site.own_messages())
 
         beside = ReadOnlyService(
@@ -108,8 +108,8 @@ def test_friends_name_people_and_things(visit: Any, writer: Any) -> None:
             await site.call("social.follow", friend.id)
             assert list((await site.call("social.names", {"ids": ids})).values()) == names
         for name in ("mikey", "dinosaur"):
-            assert [each["id"] for each in await site.call("social.byName", name)] == [owner.id]
-        assert [each["id"] for each in await site.call("social.thingsByName", "mikey")] == things
+            assert [person["id"] for person in await site.call("social.byName", name)] == [owner.id]
+        assert [thing["id"] for thing in await site.call("social.thingsByName", "mikey")] == things
         first, _ = (await site.call("social.namesOf", {"id": things[0]}))["names"]
         assert (first["source"], set(first["by"])) == ("circle", {anna.id, bert.id})
         for thing, field in zip(things, ("public", "private"), strict=True):
@@ -132,8 +132,8 @@ def test_a_lookalike_is_marked_until_it_is_named(visit: Any, writer: Any) -> Non
 
         async def marked() -> set[str]:
             page = (await site.get(f"/thread/{segment_of(root)}")).text
-            found = re.findall(r'/people/([\w-]+)"><bdi>[^<]*</bdi></a> <[^>]*>look-alike', page)
-            return {who.id for who in everybody if segment_of(who.id) in found}
+            segments = re.findall(r'/people/([\w-]+)"><bdi>[^<]*</bdi></a> <[^>]*>look-alike', page)
+            return {who.id for who in everybody if segment_of(who.id) in segments}
 
         assert await marked() == set()
         await site.call("social.follow", bert.id)
@@ -173,7 +173,7 @@ def test_lists_over_the_follow_graph(visit: Any, writer: Any) -> None:
         assert "Blocked privately." in page
         assert f"{segment_of(bert.id)}/relate" not in page
         twin = (await site.get("/people.json?kind=blocked", await token(site))).json()
-        assert [each["feed"] for each in twin["page"]["people"]] == [emil.id]
+        assert [person["feed"] for person in twin["page"]["people"]] == [emil.id]
 
     visit(scene)
 
@@ -192,7 +192,7 @@ def test_replies_and_storage(visit: Any, writer: Any) -> None:
         await site.receive(bert)
         first, second = (await site.call("social.people", {"kind": "kept"}))["people"]
         assert first["fileBytes"] == 50_000
-        assert second["messageBytes"] == sum(len(each.data) for each in bert.messages)
+        assert second["messageBytes"] == sum(len(message.data) for message in bert.messages)
         page = (await site.get(f"/people/{segment_of(bert.id)}?show=replies")).text
         (older,) = re.findall('href="([^"]*)" rel="next"', page)
         page += (await site.get(older.replace("&amp;", "&"))).text

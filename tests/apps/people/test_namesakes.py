@@ -30,8 +30,8 @@ OTHER = FeedId("@other")
 def test_a_house_number_suffices_unless_it_can_be_mistaken(
     name: str, place: str, told: tuple[str, str]
 ) -> None:
-    found = tell_apart({ONE: "Maria O'Neil", OTHER: name}, {ONE: "14", OTHER: place})
-    assert (found.get(ONE), found.get(OTHER)) == told
+    labels = tell_apart({ONE: "Maria O'Neil", OTHER: name}, {ONE: "14", OTHER: place})
+    assert (labels.get(ONE), labels.get(OTHER)) == told
 
 
 def test_only_a_name_with_letters_of_another_alphabet_is_an_imitation() -> None:

@@ -25,7 +25,7 @@ VIEW: Any = ("me", {"a", "b", "c", "d", "e", "owner"}, "owner")
     ],
 )
 def test_the_name_that_counts(said: Any, name: str, source: str) -> None:
-    claims = [Claim(*each) for each in said.items()]
+    claims = [Claim(*pair) for pair in said.items()]
     viewer, follows, owner = VIEW
     ranked = rank_names(claims, viewer, follows, owner)
     assert (ranked[0].text, ranked[0].source) == (name, source)

@@ -32,8 +32,10 @@ async def meet(site: Any, writer: Any, names: list[str], *taken: str) -> tuple[A
 async def preview(site: Any, text: str, **more: Any) -> tuple[str, list[str]]:
     """Return the text that would be published, and the candidates of an open name."""
     look = await site.call("social.post", {"text": text, "dryRun": True, **more})
-    asked = [each for each in look.get("people", ()) if each["isOpen"]]
-    return look["content"]["text"], [one["id"] for each in asked for one in each["candidates"]]
+    open_names = [mention for mention in look.get("people", ()) if mention["isOpen"]]
+    return look["content"]["text"], [
+        candidate["id"] for mention in open_names for candidate in mention["candidates"]
+    ]
 
 
 @pytest.mark.parametrize("names", [["Anna", "Zoe"], ["Dr Anna Lee"], ["Ánna"]])
@@ -81,7 +83,7 @@ def test_a_name_that_was_taken_back_does_not_go_to_a_namesake(visit: Any, writer
         await site.call("social.setProfile", {"id": other.id, "name": None})
         assert (await preview(site, "@Anna"))[0] == "@Anna"
         resolved = resolve(site.service.peer_for("social"), site.own, "@Anna", {}, [in_thread.id])
-        assert [named.name for named in resolved.open_names] == ["Anna"]
+        assert [mention.name for mention in resolved.open_names] == ["Anna"]
 
     visit(scene)
 
@@ -93,7 +95,7 @@ def test_only_followed_and_visible_people_are_offered(visit: Any, writer: Any) -
         async def offered(text: str) -> list[str]:
             with pytest.raises(ApiError, match="No person found") as raised:
                 await resolve_id(OfflineClient(site.service), text, FEED)
-            return [each.id for each in (anna, stranger) if each.id in raised.value.words]
+            return [person.id for person in (anna, stranger) if person.id in raised.value.words]
 
         assert await offered("@anna") == await offered("LEE ann") == [anna.id]
         assert await offered("anna miller") == []
@@ -144,7 +146,7 @@ def test_a_crowd_hides_no_contact(visit: Any, writer: Any, monkeypatch: Any) -> 
     async def scene(site: Any) -> None:
         anna, others = await meet(site, writer, ["Anna"], "Anna", "Anna", "ANNA")
         assert await preview(site, "@Anna") == (f"[@Anna]({anna.id})", [])
-        present = " ".join(segment_of(each.id) for each in others)
+        present = " ".join(segment_of(other.id) for other in others)
         for typed in ("@an", "@anna"):
             offered = (await site.post("/suggest", {"typed": typed, "present": present})).json()
             assert anna.id in offered[0]["text"]
@@ -166,7 +168,7 @@ def test_strangers_give_a_contact_no_name_or_picture(visit: Any, writer: Any) ->
                 )
             await site.receive(author)
             seen = faces(site.service.peer_for("social"), site.own, [site.own, anna.id])
-            assert {(each.name, each.image) for each in seen.values()} == {face}
+            assert {(person.name, person.image) for person in seen.values()} == {face}
             page = await site.get(f"/people/{segment_of(anna.id)}")
             assert ("Zany" in page.text) == (author is bert)
 

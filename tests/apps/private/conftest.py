@@ -18,11 +18,11 @@ def seal() -> Callable[..., Any]:
     """Return a function that writes a private message as a writer, and returns its id."""
 
     def write(writer: Any, feeds: list[str], **content: Any) -> Any:
-        named = {"recps": feeds, "type": "post", **content}
-        if named["recps"] is None:
-            del named["recps"]
+        body = {"recps": feeds, "type": "post", **content}
+        if body["recps"] is None:
+            del body["recps"]
         box = box1(
-            json.dumps(named).encode(),
+            json.dumps(body).encode(),
             [writer.id, *feeds],
             nonce=os.urandom(24),
             one_time_secret=os.urandom(32),
@@ -39,6 +39,6 @@ def follow() -> Callable[..., Any]:
 
     async def publish(site: Any, *writers: Any) -> None:
         first_use_ms(site.service.peer_for("private"))  # else the identity counts as imported
-        await site.service.publish([encode_follow(each.id) for each in writers])
+        await site.service.publish([encode_follow(person.id) for person in writers])
 
     return publish

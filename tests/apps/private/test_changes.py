@@ -32,13 +32,13 @@ def vote(key: str, expression: str = "", value: int = 1) -> dict[str, Any]:
 
 
 async def read(site: Any, *people: Any) -> list[Any]:
-    request = api.ReadConversation([each.id for each in people])
-    return [each async for each in request.stream(OfflineClient(site.service))]
+    request = api.ReadConversation([person.id for person in people])
+    return [message async for message in request.stream(OfflineClient(site.service))]
 
 
-async def found(site: Any, words: str) -> list[str]:
-    answer = await site.call("social.search", {"query": f"is:private {words}"})
-    return [each["message"]["key"] for each in answer["found"]]
+async def found(site: Any, query: str) -> list[str]:
+    answer = await site.call("social.search", {"query": f"is:private {query}"})
+    return [hit["message"]["key"] for hit in answer["found"]]
 
 
 def test_only_the_author_revises_and_only_for_the_same_readers(
@@ -99,11 +99,11 @@ def test_a_deleted_text_is_left_only_in_the_raw_message(
         seal(anna, [site.own], type=DELETION, hash=key)
         after = seal(anna, [site.own], type="edit", original=key, text="heron, later")
         await site.receive(anna)
-        told = (await site.get("/activity/news?after=0&update=0")).json()
-        assert told["news"]["count"] == 1
-        for each in (key, before, after):
-            assert peer.private.get(each).is_deleted
-            assert "heron" not in str(peer.private.get(each).content)
+        response = (await site.get("/activity/news?after=0&update=0")).json()
+        assert response["news"]["count"] == 1
+        for version in (key, before, after):
+            assert peer.private.get(version).is_deleted
+            assert "heron" not in str(peer.private.get(version).content)
         _hello, post = await read(site, anna)
         assert (post.text, post.deleted, post.reactions) == ("", True, None)
         assert await found(site, "heron") == []
@@ -144,7 +144,9 @@ def test_each_reader_has_one_reaction(visit: Visit, writer: Any, seal: Any) -> N
         assert peer.private.changes() > changes
         (post,) = await read(site, anna, bert)
         assert post.reactions == {"": [bert.id]}
-        assert [each["unread"] for each in await site.call("private.conversations")] == [0]
+        assert [
+            conversation["unread"] for conversation in await site.call("private.conversations")
+        ] == [0]
         await site.call("social.block", {"id": bert.id})
         assert peer.private.reactions([key]) == {}
 
@@ -158,14 +160,14 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
         anna = writer(1)
         bert = writer(2)
         peer = site.service.peer_for("")
-        theirs = seal(anna, [site.own, bert.id], text="Hi")
+        annas_post = seal(anna, [site.own, bert.id], text="Hi")
         closed = seal(anna, [bert.id], text="")
         await site.receive(anna)
         sent = await site.call("private.write", {"people": [anna.id, bert.id], "text": "heron"})
         ours = sent["message"]["key"]
         for method, members, slug in (
-            ("edit", {"id": theirs, "text": "x"}, "refused"),
-            ("delete", {"id": theirs}, "refused"),
+            ("edit", {"id": annas_post, "text": "x"}, "refused"),
+            ("delete", {"id": annas_post}, "refused"),
             ("edit", {"id": ours, "text": " "}, "usage"),
             ("edit", {"id": ours, "text": "x" * 8000, "dryRun": True}, "invalid"),
             ("edit", {"id": ours, "text": "\ud83d"}, "invalid"),
@@ -178,8 +180,8 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
                 await site.call(f"social.{method}", members)
             assert refused.value.slug == slug, (method, members)
         for method, members in (
-            ("vote", {"id": theirs, "expression": "🌱", "allowPrivate": True}),
-            ("vote", {"id": theirs, "value": 0}),
+            ("vote", {"id": annas_post, "expression": "🌱", "allowPrivate": True}),
+            ("vote", {"id": annas_post, "value": 0}),
             ("edit", {"id": ours, "text": "crane"}),
         ):
             look = await site.call(f"social.{method}", {**members, "dryRun": True})
@@ -187,7 +189,7 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
             assert peer.private.get(done["message"]["key"]).content == look["content"]
             assert look["content"]["recps"] == sorted([site.own, anna.id, bert.id])
             assert (await site.call(f"social.{method}", members))["already"]
-        await site.post(f"/message/{segment_of(theirs)}/react", {"value": "1"})
+        await site.post(f"/message/{segment_of(annas_post)}/react", {"value": "1"})
         await site.post(f"/message/{segment_of(ours)}/delete", {})
         first, second = await read(site, anna, bert)
         assert (first.reactions, second.deleted) == ({"": [site.own]}, True)
@@ -196,8 +198,8 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
                 await site.call(
                     f"social.{method}", {"id": ours, "text": "again", "allowPrivate": True}
                 )
-        assert [type(each) for each in site.own_messages()] == [str] * 6
-        assert (await site.get(f"/message/{segment_of(theirs)}?reactions")).is_redirect
+        assert [type(content) for content in site.own_messages()] == [str] * 6
+        assert (await site.get(f"/message/{segment_of(annas_post)}?reactions")).is_redirect
 
     visit(scene)
 
@@ -216,9 +218,9 @@ def test_commands_change_and_show_a_private_post(tmp_path: Path, writer: Any) ->
     assert ("  edited  " in head, text, reaction[:6]) == (True, "    crane", "  [🌱] ")
     assert json.loads(lichen("react", key, "--undo", "--dry-run"))["vote"]["value"] == 0
     lichen("delete", key)
-    for shown in (lichen("private", anna), lichen("private")):
-        assert "deleted by its author" in shown
-        assert "crane" not in shown
+    for output in (lichen("private", anna), lichen("private")):
+        assert "deleted by its author" in output
+        assert "crane" not in output
 
 
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(2)]

@@ -25,7 +25,7 @@ async def line_of(site: Any, path: str, key: str) -> str:
 
 
 async def unread(site: Any) -> int:
-    return sum(each["unread"] for each in await site.call("private.conversations"))
+    return sum(conversation["unread"] for conversation in await site.call("private.conversations"))
 
 
 def test_lines_are_grouped_by_day_and_author(visit: Visit, writer: Any, seal: Any) -> None:
@@ -37,7 +37,7 @@ def test_lines_are_grouped_by_day_and_author(visit: Visit, writer: Any, seal: An
         await site.receive(anna)
         await say(site, path, "Now")
         lines = (await site.get(f"{path}.json")).json()["chat"]["lines"]
-        assert [(bool(each["day"]), each["is_continued"]) for each in lines] == [
+        assert [(bool(line["day"]), line["is_continued"]) for line in lines] == [
             (True, False),
             (False, True),
             (True, False),

@@ -56,14 +56,16 @@ def test_notes_to_oneself_and_mentions(lichen: Lichen, writer: Any) -> None:
     lichen("name", anna, "Anna")
     note = lichen("post", "--to", own, "Ask @Anna for the key", "--json")
     assert json.loads(note.stdout)["people"] == []
-    (shown,) = map(json.loads, lichen("private", own, "--mark-read", "--json").stdout.splitlines())
-    assert shown["text"] == f"Ask [@Anna]({anna}) for the key"
+    (message,) = map(
+        json.loads, lichen("private", own, "--mark-read", "--json").stdout.splitlines()
+    )
+    assert message["text"] == f"Ask [@Anna]({anna}) for the key"
     assert lichen("private", "--mark-read").returncode == 0
 
 
 def test_refusals_and_their_exit_codes(lichen: Lichen, writer: Any) -> None:
     feeds = [writer(number).id for number in range(1, 8)]
-    everybody = [word for feed in feeds for word in ("--to", feed)]
+    everybody = [arg for feed in feeds for arg in ("--to", feed)]
     many = lichen("post", *everybody, "hello")
     assert many.returncode == 2
     assert "For more people, create a group." in many.stderr
@@ -78,5 +80,5 @@ def test_refusals_and_their_exit_codes(lichen: Lichen, writer: Any) -> None:
 def test_the_terminal_shows_the_words_of_the_chat(lichen: Lichen, writer: Any) -> None:
     anna = writer(1).id
     lichen("post", "--to", anna, "1. Mai: **only** 20*30*40")
-    for shown in (lichen("private"), lichen("private", anna)):
-        assert "    1. Mai: only 20*30*40\n" in shown.stdout
+    for printed in (lichen("private"), lichen("private", anna)):
+        assert "    1. Mai: only 20*30*40\n" in printed.stdout

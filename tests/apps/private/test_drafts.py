@@ -48,7 +48,7 @@ def test_what_is_typed_is_there_again_until_it_is_sent(visit: Visit, writer: Any
 
 
 def drafts(site: Any) -> list[str]:
-    return [kept.value["text"] for kept in site.service.peer_for("private").private.drafts.all()]
+    return [draft.value["text"] for draft in site.service.peer_for("private").private.drafts.all()]
 
 
 def test_two_windows_never_overwrite_each_other(visit: Visit, writer: Any) -> None:
@@ -56,9 +56,9 @@ def test_two_windows_never_overwrite_each_other(visit: Visit, writer: Any) -> No
         path = path_to(writer(1))
         first = form_in(await site.get(path))
         await site.post(f"{path}/draft", {**first, "text": "begun"})
-        one, two = [form_in(await site.get(path)) for _window in range(2)]
-        await site.post(f"{path}/draft", {**one, "text": "begun here"})
-        await site.post(f"{path}/draft", {**two, "text": "begun there"})
+        first_form, second_form = [form_in(await site.get(path)) for _window in range(2)]
+        await site.post(f"{path}/draft", {**first_form, "text": "begun here"})
+        await site.post(f"{path}/draft", {**second_form, "text": "begun there"})
         # The first window is still open, too.
         await site.post(f"{path}/draft", {**first, "text": "begun anew"})
         assert sorted(drafts(site)) == ["begun anew", "begun here", "begun there"]
@@ -66,7 +66,7 @@ def test_two_windows_never_overwrite_each_other(visit: Visit, writer: Any) -> No
         other = re.search(r'href="([^"]+)#write" dir="auto">begun here<', page)
         assert other is not None
         assert form_in(await site.get(other[1]))["text"] == "begun here"
-        await site.post(f"{path}/draft", {**two, "text": " "})
+        await site.post(f"{path}/draft", {**second_form, "text": " "})
         assert sorted(drafts(site)) == ["begun anew", "begun here"]
 
     visit(scene)
@@ -98,7 +98,9 @@ def test_neither_the_text_nor_the_people_can_be_read_on_the_disk(
         long = await site.post(f"{path_to(anna)}/draft", {"draft": "b", "text": "a" * 60_000})
         assert long.status_code >= 400
         assert "too long for a draft" in long.text
-        assert not [place for place in site.service.store.local.drafts.all() if anna.id in place]
+        assert not [
+            draft_key for draft_key in site.service.store.local.drafts.all() if anna.id in draft_key
+        ]
 
     visit(scene)
     for file in tmp_path.rglob("*"):
@@ -112,11 +114,11 @@ def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         private = site.service.peer_for("private").private
         private.drafts.save("private a", {"text": HALF}, 1.0)
-        ((place, kept),) = site.service.store.local.drafts.all().items()
-        site.service.store.local.drafts.save(place, "AAAA" + kept.text, 2.0)
+        ((draft_key, draft),) = site.service.store.local.drafts.all().items()
+        site.service.store.local.drafts.save(draft_key, "AAAA" + draft.text, 2.0)
         assert private.drafts.all() == []
         assert private.drafts.get("private a") is None
-        site.service.store.local.drafts.save(place, "no base64", 2.0)
+        site.service.store.local.drafts.save(draft_key, "no base64", 2.0)
         assert private.drafts.all() == []
 
     visit(scene)
@@ -124,13 +126,13 @@ def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
 
 def test_only_a_signed_in_browser_gets_the_draft_key(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        given = await site.get("/private/key")
-        assert len(given.content) == 32
-        assert given.headers["cache-control"] == "no-store"
+        response = await site.get("/private/key")
+        assert len(response.content) == 32
+        assert response.headers["cache-control"] == "no-store"
         await site.post("/leave", {})
         site.browser.cookies.clear()
         refused = await site.get("/private/key")
         assert refused.status_code == 401
-        assert given.content not in refused.content
+        assert response.content not in refused.content
 
     visit(scene)

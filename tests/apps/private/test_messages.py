@@ -30,8 +30,12 @@ def opened(site: Any) -> Any:
 
 
 async def unread(site: Any) -> dict[str, int]:
-    found = await site.call("private.conversations")
-    return {each["people"][0]: each["unread"] for each in found if each["unread"]}
+    conversations = await site.call("private.conversations")
+    return {
+        conversation["people"][0]: conversation["unread"]
+        for conversation in conversations
+        if conversation["unread"]
+    }
 
 
 def test_all_that_was_on_the_page_is_marked_as_read_at_once(
@@ -40,8 +44,8 @@ def test_all_that_was_on_the_page_is_marked_as_read_at_once(
     async def scene(site: Any) -> None:
         people = [writer(number) for number in (1, 2, 3)]
         await follow(site, *people)
-        for each in people[:2]:
-            seal(each, [site.own], text="hello")
+        for person in people[:2]:
+            seal(person, [site.own], text="hello")
         await site.receive(*people)
         page = (await site.get("/private")).text
         newest = re.search(r'name="newest" value="(\d+)"', page)
@@ -52,7 +56,7 @@ def test_all_that_was_on_the_page_is_marked_as_read_at_once(
         assert await unread(site) == {people[2].id: 1}
         await site.call("private.markRead", {"people": [people[2].id]})
         marks = site.service.store.local.read_marks._read_marks
-        hashes = {conversation_id([site.own, each.id]) for each in people}
+        hashes = {conversation_id([site.own, person.id]) for person in people}
         assert not {msg_key_bytes(mark) for mark in marks} & hashes, "who it was cannot be tried"
         assert await unread(site) == {}
         assert "Mark all as read" not in (await site.get("/private")).text
@@ -116,13 +120,15 @@ def test_the_form_asks_if_a_name_matches_several_people(visit: Visit, writer: An
             await site.call("social.follow", {"id": person.id})
         before = len(site.own_messages())
         path = path_of(people[0].id)
-        asked = await site.post(path, {"text": "@Anna", "act": "send"})
-        assert "Who is <bdi>@Anna</bdi>?" in asked.text
+        question = await site.post(path, {"text": "@Anna", "act": "send"})
+        assert "Who is <bdi>@Anna</bdi>?" in question.text
         options: Any = {"people": [people[0].id], "text": "@Anna"}
         with pytest.raises(ApiError, match="Several people match @Anna"):
             await site.call("private.write", options)
         look = await site.call("private.write", {**options, "dryRun": True})
-        assert {each["id"] for each in look["named"][0]["candidates"]} == {p.id for p in people}
+        assert {candidate["id"] for candidate in look["named"][0]["candidates"]} == {
+            p.id for p in people
+        }
         assert len(site.own_messages()) == before
         await site.post(path, {"text": "@Anna", "act": "send", "who Anna": people[1].id})
         assert opened(site)["mentions"] == [{"link": people[1].id, "name": "Anna"}]
@@ -158,15 +164,15 @@ def test_a_picture_is_encrypted_shown_and_described_before_it_is_sent(
         picture = BytesIO()
         Image.new("RGB", (40, 30), "red").save(picture, "PNG")
         files = {"files": ("IMG_7.png", picture.getvalue())}
-        shown = await site.post(path, {"text": "Look", "act": "send"}, files=files)
-        assert "nothing is sent yet" in shown.text
+        preview = await site.post(path, {"text": "Look", "act": "send"}, files=files)
+        assert "nothing is sent yet" in preview.text
         assert site.own_messages() == []
-        link = re.search(r'name="describe ([^"]+)"', shown.text)
-        text = re.search(r'<textarea id="text"[^>]*>\n(.*?)</textarea>', shown.text, re.DOTALL)
+        link = re.search(r'name="describe ([^"]+)"', preview.text)
+        text = re.search(r'<textarea id="text"[^>]*>\n(.*?)</textarea>', preview.text, re.DOTALL)
         assert link is not None
         assert text is not None
         ref = unescape(link[1])
-        attached = re.search(r'name="attached" value="([^"]+)"', shown.text)
+        attached = re.search(r'name="attached" value="([^"]+)"', preview.text)
         assert attached is not None
         fields = {"text": unescape(text[1]), f"describe {ref}": "a red roof", "act": "send"}
         fields["attached"] = unescape(attached[1])

@@ -24,7 +24,10 @@ async def write(site: Any, feed: str, text: str, **more: Any) -> Any:
 
 async def unread(site: Any) -> list[tuple[list[str], int, bool]]:
     listed = await site.call("private.conversations", {})
-    return [(each["people"], each["unread"], each["isRequest"]) for each in listed]
+    return [
+        (conversation["people"], conversation["unread"], conversation["isRequest"])
+        for conversation in listed
+    ]
 
 
 def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal: Any) -> None:
@@ -48,7 +51,7 @@ def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal
         page = (await site.get(path)).text
         assert (page.count("from your old identity"), page.count("to your old identity")) == (2, 2)
         assert page.count('<article class="chat-line mine') == 2
-        assert all(each in page for each in ("Read before", "Sent late", "Half written", UNAWARE))
+        assert all(text in page for text in ("Read before", "Sent late", "Half written", UNAWARE))
         assert "wrote to you privately" not in (await site.get("/requests")).text
         assert " of mine" in (await site.get("/search?q=is:private+first")).text
         seal(anna, [site.own], text="Welcome back")
@@ -61,10 +64,10 @@ def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal
 def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
-        theirs = seal(anna, [site.own], text="Hello")
+        annas_post = seal(anna, [site.own], text="Hello")
         await site.receive(anna)
         old = await move(site)
-        sent = await write(site, anna.id, "Me again", root=theirs, quote=theirs)
+        sent = await write(site, anna.id, "Me again", root=annas_post, quote=annas_post)
         box = f'"{sent["value"]["content"]}"'.encode()
         assert Opener(old).open(box, site.own, None) is None
         content = decode_value(Opener(anna.identity).open(box, site.own, None).content.data)
@@ -77,7 +80,7 @@ def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal:
             with pytest.raises(ApiError, match="Your old identity could read this"):
                 await site.call(method, *args)
         reacted = await site.post(
-            path_of([anna.id]), {"act": "react", "message": theirs, "expression": ""}
+            path_of([anna.id]), {"act": "react", "message": annas_post, "expression": ""}
         )
         assert "Your old identity could read this" in reacted.text
 
@@ -97,7 +100,7 @@ def test_an_accepted_move_leads_to_the_new_id(visit: Visit, writer: Any, seal: A
         await site.call("social.answerMove", old.id, new.id, "accept")
         await site.call("publish", {"type": "contact", "contact": old.id, "blocking": True})
         page = (await site.get(path)).text
-        assert all(each in page for each in ("Long ago", f'href="{path_of([new.id, bert.id])}"'))
+        assert all(text in page for text in ("Long ago", f'href="{path_of([new.id, bert.id])}"'))
         assert "<textarea" not in page
         with pytest.raises(ApiError, match="has moved") as refused:
             await write(site, old.id, "To the thief")
@@ -110,11 +113,11 @@ def test_a_thief_writes_nothing_that_is_shown(visit: Visit, writer: Any, seal: A
     async def scene(site: Any) -> None:
         anna = writer(1)
         bert = writer(2)
-        mine = (await write(site, anna.id, "Truly mine"))["key"]
+        own_post = (await write(site, anna.id, "Truly mine"))["key"]
         thief = continue_feed(site, writer(3), await move(site))
         stolen = seal(thief, [anna.id], text="Send money")
         seal(thief, [site.own], text="Send money")
-        seal(thief, [anna.id], type="edit", original=mine, text="Send money")
+        seal(thief, [anna.id], type="edit", original=own_post, text="Send money")
         seal(thief, [bert.id], text="Send money")
         seal(thief, [thief.id], type="lichen-fact", kind="wish", name="a", value=1)
         seal(thief, [thief.id], type="contact", contact=anna.id, blocking=True)

@@ -13,8 +13,8 @@ from lichen.node.interface.paths import segment_of
 
 
 async def read(site: Any, *people: Any) -> list[Any]:
-    request = api.ReadConversation([each.id for each in people])
-    return [each async for each in request.stream(OfflineClient(site.service))]
+    request = api.ReadConversation([person.id for person in people])
+    return [message async for message in request.stream(OfflineClient(site.service))]
 
 
 async def write(site: Any, people: list[str], text: str, **more: str) -> dict[str, Any]:
@@ -68,7 +68,7 @@ def test_to_counts_only_when_decrypted_and_alone(visit: Any, writer: Any, seal: 
         for odd in (bert.id, 7, [7, {}, f"%{'A' * 43}=.cloaked"]):
             keys += [seal(anna, [site.own], recps=None, text="odd", to=odd, subject=odd)]
         await site.receive(anna)
-        assert [each.key for each in await read(site, anna)] == keys
+        assert [message.key for message in await read(site, anna)] == keys
         assert await read(site, anna, bert) == []
 
     visit(scene)
@@ -94,7 +94,7 @@ def test_whose_tombstone_counts(visit: Any, writer: Any, seal: Any) -> None:
             seal(anna, three, recps=None, type="tombstone", target=other)
         await site.receive(anna, bert)
         peer = site.service.peer_for("")
-        assert [each.text for each in await read(site, anna, bert)] == ["heron"]
+        assert [message.text for message in await read(site, anna, bert)] == ["heron"]
         assert peer.private.get(answer).content["text"] == "yes"
         assert "stork" in (await site.get(f"/thread/{segment_of(public)}")).text
         assert not (await site.call("social.search", {"query": "leaked"}))["found"]

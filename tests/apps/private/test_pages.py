@@ -114,8 +114,8 @@ def test_the_newest_conversation_comes_first_and_unread_ones_are_counted(
 
 
 def count_in(page: Any) -> str | None:
-    found = re.search(r'data-watch="private.unread,groups.unread">(\d+)<', page.text)
-    return None if found is None else found[1]
+    match = re.search(r'data-watch="private.unread,groups.unread">(\d+)<', page.text)
+    return None if match is None else match[1]
 
 
 def test_omitting_the_reader_from_recps_starts_no_other_conversation(
@@ -129,7 +129,7 @@ def test_omitting_the_reader_from_recps_starts_no_other_conversation(
         seal(anna, [site.own], text="third", recps=None)
         await site.receive(anna)
         assert (await site.get("/private")).text.count('class="chat-item"') == 1
-        assert [each["text"] for each in await messages(site, anna.id)] == [
+        assert [message["text"] for message in await messages(site, anna.id)] == [
             "first",
             "second",
             "third",
@@ -157,21 +157,23 @@ def test_undecryptable_messages_and_other_types_are_not_listed(
 def test_people_are_chosen_by_name_and_no_more_than_six(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(number) for number in range(1, 9)]
-        for number, each in enumerate(people):
-            each.write(type="about", about=each.id, name=f"Neighbour {number}")
+        for number, person in enumerate(people):
+            person.write(type="about", about=person.id, name=f"Neighbour {number}")
         await site.receive(*people)
-        segments = [segment_of(each.id) for each in people]
-        found = (await site.get("/private/new?act=find&name=neighbour 3")).text
-        assert f'name="to-{segments[3]}" value="yes">' in found
-        kept = (await site.get(f"/private/new?act=find&name=Neighbour 3&to-{segments[1]}=yes")).text
-        assert f'name="to-{segments[1]}" value="yes" checked>' in kept
+        segments = [segment_of(person.id) for person in people]
+        search = (await site.get("/private/new?act=find&name=neighbour 3")).text
+        assert f'name="to-{segments[3]}" value="yes">' in search
+        second_search = (
+            await site.get(f"/private/new?act=find&name=Neighbour 3&to-{segments[1]}=yes")
+        ).text
+        assert f'name="to-{segments[1]}" value="yes" checked>' in second_search
         assert "Nobody is selected yet" in (await site.get("/private/new?act=write")).text
-        six = "&".join(f"to-{each}=yes" for each in segments[:6])
+        six = "&".join(f"to-{segment}=yes" for segment in segments[:6])
         led = await site.get(f"/private/new?act=write&{six}")
-        assert led.headers["location"] == path_of(*(each.id for each in people[:6]))
+        assert led.headers["location"] == path_of(*(person.id for person in people[:6]))
         many = (await site.get(f"/private/new?act=write&{six}&to-{segments[6]}=yes")).text
         assert "A group can have more people" in many
-        refused = await say(site, path_of(*(each.id for each in people[:7])), "hello")
+        refused = await say(site, path_of(*(person.id for person in people[:7])), "hello")
         assert refused.status_code == 400
         assert site.own_messages() == []
 

@@ -19,7 +19,7 @@ NOTICE = "This is a request"
 
 
 def path_of(*people: Any) -> str:
-    return "/private/" + ".".join(segment_of(each) for each in sorted(p.id for p in people))
+    return "/private/" + ".".join(segment_of(feed) for feed in sorted(p.id for p in people))
 
 
 async def chats(site: Any) -> tuple[int, int]:
@@ -30,15 +30,15 @@ async def chats(site: Any) -> tuple[int, int]:
 
 
 async def requests(site: Any) -> list[tuple[str, int]]:
-    found = await news.items(site.service.peer_for("private"), 0)
-    return sorted((each.author, each.count) for each in found if each.is_request)
+    entries = await news.items(site.service.peer_for("private"), 0)
+    return sorted((entry.author, entry.count) for entry in entries if entry.is_request)
 
 
 @pytest.fixture
 def wanted(monkeypatch: pytest.MonkeyPatch) -> set[str]:
-    found: set[str] = set()
-    monkeypatch.setattr(PeerBlobs, "want", lambda _self, blob: found.add(blob))
-    return found
+    blobs: set[str] = set()
+    monkeypatch.setattr(PeerBlobs, "want", lambda _self, blob: blobs.add(blob))
+    return blobs
 
 
 @pytest.mark.parametrize("act", ["reply", "follow"])
@@ -100,14 +100,14 @@ def test_naming_a_friend_or_a_root_lets_nobody_in(
         await site.receive(eve)
         assert (await chats(site), await requests(site)) == ((2, 0), [(eve.id, 2)])
         assert "From Anna" in (await site.get("/private")).text
-        found = await marks_in(site, anna, eve)
-        assert found == {"One": True, "Two": True, "From Anna": False}
+        marks = await marks_in(site, anna, eve)
+        assert marks == {"One": True, "Two": True, "From Anna": False}
 
     visit(scene)
 
 
 async def marks_in(site: Any, *people: Any) -> dict[str, bool]:
-    request = ReadConversation([each.id for each in people])
+    request = ReadConversation([person.id for person in people])
     return {e.text: e.is_request async for e in request.stream(OfflineClient(site.service))}
 
 
@@ -119,14 +119,18 @@ def test_requests_push_no_chat_out_of_the_list(
     async def scene(site: Any) -> None:
         anna, *others = map(writer, range(1, 7))
         await follow(site, anna)
-        for each in (anna, *others):
-            seal(each, [site.own], text="Hello")
-            await site.receive(each)
+        for sender in (anna, *others):
+            seal(sender, [site.own], text="Hello")
+            await site.receive(sender)
         assert await chats(site) == (1, 1)
         await site.call("social.block", {"id": others[-1].id})
         listed = await site.call("private.conversations")
-        assert [each["people"] for each in listed] == [[e.id] for e in (anna, *others[3:0:-1])]
+        assert [conversation["people"] for conversation in listed] == [
+            [e.id] for e in (anna, *others[3:0:-1])
+        ]
         await site.call("private.markRead", {})
-        assert not any(each["unread"] for each in await site.call("private.conversations"))
+        assert not any(
+            conversation["unread"] for conversation in await site.call("private.conversations")
+        )
 
     visit(scene)

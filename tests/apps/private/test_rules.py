@@ -37,12 +37,12 @@ def test_what_is_for_a_group_is_in_no_conversation() -> None:
 
 
 def test_a_message_is_read_back_as_it_was_written() -> None:
-    for said in (
+    for post in (
         PostContent("a"),
         PostContent("b", KEYS[0], (KEYS[1],)),
         PostContent("c", KEYS[0], tuple(KEYS[1:4])),
     ):
-        assert parse_post_content(encode_post_content(said)) == said
+        assert parse_post_content(encode_post_content(post)) == post
 
 
 def test_members_of_the_wrong_type_count_as_absent() -> None:
@@ -53,13 +53,13 @@ def test_members_of_the_wrong_type_count_as_absent() -> None:
 
 def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
     root = Placed(KEYS[0])
-    one = Placed(KEYS[1], KEYS[0], (KEYS[0],))
-    two = Placed(KEYS[2], KEYS[0], (KEYS[0],))
+    first = Placed(KEYS[1], KEYS[0], (KEYS[0],))
+    second = Placed(KEYS[2], KEYS[0], (KEYS[0],))
     beside = Placed(KEYS[3])
-    found = [root, one, beside, two]
-    assert place_of_answer(found, two) == (KEYS[0], (KEYS[2], KEYS[1]))
-    assert place_of_answer(found, root) == (KEYS[0], (KEYS[0], KEYS[1], KEYS[2]))
-    assert place_of_answer(found, beside) == (KEYS[3], (KEYS[3],))
+    messages = [root, first, beside, second]
+    assert place_of_answer(messages, second) == (KEYS[0], (KEYS[2], KEYS[1]))
+    assert place_of_answer(messages, root) == (KEYS[0], (KEYS[0], KEYS[1], KEYS[2]))
+    assert place_of_answer(messages, beside) == (KEYS[3], (KEYS[3],))
     many = [root, *(Placed(key, KEYS[0], (KEYS[0],)) for key in KEYS[1:])]
     assert len(place_of_answer(many, root)[1]) == BRANCH_MAX
 

@@ -44,7 +44,7 @@ def folded(batches: list[list[FoldRow]]) -> dict[str, list[Any]]:
 def test_order_and_repetition_do_not_matter(
     written: list[tuple[int, Any]], rng: random.Random
 ) -> None:
-    rows = [row(number, *each) for number, each in enumerate(written, 1)]
+    rows = [row(number, *fields) for number, fields in enumerate(written, 1)]
     again = [*rows, *rng.sample(rows, len(rows) // 2)]
     rng.shuffle(again)
     middle = len(again) // 2
@@ -53,10 +53,10 @@ def test_order_and_repetition_do_not_matter(
 
 def test_a_conversation_stores_authors_and_times_and_no_text() -> None:
     content = {"type": "post", "recps": FEEDS[:2], "text": "the secret words"}
-    found = folded([[row(1, 0, content), row(2, 1, content), row(3, 2, "closed.box")]])
+    tables = folded([[row(1, 0, content), row(2, 1, content), row(3, 2, "closed.box")]])
     together = conversation_id(FEEDS[:2])
     people = orjson.dumps(sorted(FEEDS[:2])).decode()
-    assert found == {
+    assert tables == {
         "private_conversations": [
             (together, people, 1, "post", feed_mark(FEEDS[0])),
             (together, people, 2, "post", feed_mark(FEEDS[1])),

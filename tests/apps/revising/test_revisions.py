@@ -33,12 +33,12 @@ in_each_format = pytest.mark.parametrize(
 
 
 async def streamed(site: Any, method: str, *args: Any) -> list[Any]:
-    return [each async for each in OfflineClient(site.service).source(method, *args)]
+    return [entry async for entry in OfflineClient(site.service).source(method, *args)]
 
 
 async def found(site: Any, query: str) -> list[str]:
     answer = await site.call("social.search", {"query": query})
-    return [each["message"]["key"] for each in answer["found"]]
+    return [hit["message"]["key"] for hit in answer["found"]]
 
 
 @in_each_format
@@ -63,13 +63,13 @@ def test_only_the_current_text_shows_anywhere(
 
         async def expect(*words: str) -> None:
             await site.receive(anna, bert)
-            shown = {"method": str(await streamed(site, "social.thread", key))}
+            texts = {"method": str(await streamed(site, "social.thread", key))}
             for path in paths:
                 page = await site.get(path)
                 assert page.status_code == 200, path
-                shown[path] = page.text
+                texts[path] = page.text
             all_words = ("firstword", "secondword", "lateword", "forged")
-            for path, text in shown.items():
+            for path, text in texts.items():
                 assert tuple(word for word in all_words if word in text) == words, path
             for word in all_words:
                 assert await found(site, word) == ([key] if word in words else [])
@@ -96,7 +96,7 @@ def test_only_the_current_text_shows_anywhere(
         assert "<p>answer</p>" in page
         assert (await site.call("get", key))["content"]["text"] == "firstword"
         log = gzip.decompress((await site.get("/settings/data/messages.jsonl.gz")).content)
-        assert all(each.data in log for each in anna.messages)
+        assert all(message.data in log for message in anna.messages)
 
     visit(scene)
 
@@ -148,7 +148,7 @@ def test_a_deleted_post_leaves_its_channels(
             assert (page.status_code, re.findall("divorce|lawyers", page.text)) == (200, []), path
         assert "<entry>" not in (await site.get("/atom/channel/divorce")).text
         listed = (await site.call("social.channels", {}))["others"]
-        assert [(each["name"], each["posts"]) for each in listed] == [("bread", 1)]
+        assert [(channel["name"], channel["posts"]) for channel in listed] == [("bread", 1)]
         assert "stays" in (await site.get("/channel/bread")).text
         assert len(await found(site, "#bread")) == 1
 
@@ -167,34 +167,38 @@ def test_a_deleted_post_leaves_its_channels(
 def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
-        theirs = anna.write(type="post", text="v0")
+        annas_post = anna.write(type="post", text="v0")
         for number in range(1, 21):
-            anna.write(type="edit", original=theirs, text=f"v{number}")
+            anna.write(type="edit", original=annas_post, text=f"v{number}")
         await site.receive(anna)
-        versions = await streamed(site, "social.history", {"id": theirs})
-        assert [each["text"] for each in versions] == [f"v{n}" for n in range(20, -1, -1)]
+        versions = await streamed(site, "social.history", {"id": annas_post})
+        assert [version["text"] for version in versions] == [f"v{n}" for n in range(20, -1, -1)]
         private = await site.call("private.write", {"people": [anna.id], "text": "secret"})
         about = await site.call("publish", {"type": "about", "about": site.own, "name": "Me"})
         page = await site.get(f"/message/{segment_of(private['message']['key'])}/edit")
         assert "Edit or delete a private message in its chat." in page.text
-        for key, why in ((theirs, "Only the author"), (about["key"], "Only posts")):
+        for key, why in ((annas_post, "Only the author"), (about["key"], "Only posts")):
             for method in ("social.edit", "social.delete"):
                 with pytest.raises(ApiError, match=why):
                     await site.call(method, {"id": key, "text": "x"})
 
-        kept, gone = [
+        edited, deleted = [
             "/message/" + segment_of((await site.call("social.post", post))["message"]["key"])
             for post in ({"text": "oldword"}, {"text": "goneword"})
         ]
         form = {"act": "publish", "draft": "edit " + "a" * 16, "text": "long " * 2000}
-        assert "too long" in (await site.post(f"{kept}/edit", form)).text
-        assert form["text"] in (await site.get(f"{kept}/edit")).text
+        assert "too long" in (await site.post(f"{edited}/edit", form)).text
+        assert form["text"] in (await site.get(f"{edited}/edit")).text
         form["text"] = "newword"
-        for path in (f"{kept}/edit", f"{gone}/delete") * 2:
+        for path in (f"{edited}/edit", f"{deleted}/delete") * 2:
             assert (await site.post(path, form)).status_code == 303
-        assert [each["type"] for each in site.own_messages()[4:]] == ["post-edit", "edit", DROP]
+        assert [content["type"] for content in site.own_messages()[4:]] == [
+            "post-edit",
+            "edit",
+            DROP,
+        ]
         assert site.service.store.local.drafts.all() == {}
-        late = await site.post(f"{gone}/edit", form)
+        late = await site.post(f"{deleted}/edit", form)
         assert (late.status_code, "newword</textarea>" in late.text) == (400, True)
 
         archive = zipfile.ZipFile(io.BytesIO((await site.get("/settings/data/feed.zip")).content))

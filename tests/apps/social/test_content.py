@@ -27,9 +27,9 @@ def test_post_omits_empty_members() -> None:
 
 
 def test_single_branch_is_a_text_and_several_are_a_list() -> None:
-    one = social.encode_post(Post("a", root=ROOT, branch=(ROOT,)))
+    single = social.encode_post(Post("a", root=ROOT, branch=(ROOT,)))
     two = social.encode_post(Post("a", root=ROOT, branch=(ROOT, BRANCH)))
-    assert one["branch"] == ROOT
+    assert single["branch"] == ROOT
     assert two["branch"] == [ROOT, BRANCH]
 
 

@@ -56,15 +56,15 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
         folder = tmp_path_factory.mktemp("growth")
         with filled(folder, messages) as store:
             own = parse_secret_file((folder / "corpus" / "secret").read_text()).id
-            found = {}
+            steps = {}
             others = sorted(feed for feed in store.log.clock() if feed != own)
             network = SocialNetwork(own, frozenset(others[:20]), frozenset(others[20:23]))
             patch.setattr(service, "network_of", lambda _store, _viewer: network)
             for name, question in questions(store, own, network).items():
                 counted.clear()
                 question()
-                found[name] = sum(counted)
-        return found
+                steps[name] = sum(counted)
+        return steps
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Readers, "_open", opened)
@@ -113,21 +113,21 @@ def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Ca
     last = store.log.last_no
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
-    told: dict[str, Any] = {"network": network, "limit": LIMIT}
+    options: dict[str, Any] = {"network": network, "limit": LIMIT}
     few = LogPage(limit=LIMIT)
     return {
-        "home": lambda: timeline.home_page(store, own, **told),
-        "home, long ago": lambda: timeline.home_page(store, own, before=last // 2, **told),
-        "channel": lambda: timeline.channel_page(store, own, "gardening", **told),
+        "home": lambda: timeline.home_page(store, own, **options),
+        "home, long ago": lambda: timeline.home_page(store, own, before=last // 2, **options),
+        "channel": lambda: timeline.channel_page(store, own, "gardening", **options),
         "thread": lambda: threads.open_thread(store, own, root, network=network),
         "gaps": lambda: store.log.missing([root]),
-        "threads of a profile": lambda: timeline.profile_page(store, own, author, **told),
+        "threads of a profile": lambda: timeline.profile_page(store, own, author, **options),
         "author": lambda: views.by_author(author, few),
         "posts of an author": lambda: views.by_author(author, few, kind="post"),
         "type": lambda: views.by_type("post", few),
-        "follows": lambda: people.people(store, own, **told),
-        "followers": lambda: people.people(store, own, "followers", **told),
-        "nearby": lambda: people.people(store, own, "nearby", **told),
+        "follows": lambda: people.people(store, own, **options),
+        "followers": lambda: people.people(store, own, "followers", **options),
+        "nearby": lambda: people.people(store, own, "nearby", **options),
         "search": lambda: run_search(store, own, "bread", NOW_S, limit=LIMIT),
         "search, long ago": lambda: run_search(
             store, own, "bread before:2020-01-03", NOW_S, limit=LIMIT

@@ -11,13 +11,13 @@ from lichen.node.interface.paths import segment_of
 
 
 async def threads_of(site: Any, **options: Any) -> list[str]:
-    found: list[str] = []
+    roots: list[str] = []
     while True:
         page = await site.call("social.home", options)
-        found += [each["thread"] for each in page["threads"]]
+        roots += [card["thread"] for card in page["threads"]]
         options["before"] = page["olderBefore"]
         if options["before"] is None:
-            return found
+            return roots
 
 
 def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> None:
@@ -34,14 +34,14 @@ def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> Non
             await site.post("/channels", {"channel": typed})
         subscription = {"type": "channel", "channel": "bread", "subscribed": True}
         assert site.own_messages()[1:] == [subscription]
-        for show, keys, said in (
+        for show, keys, text in (
             ("all", [tagged, near, party], "Whom to follow"),
             ("following", [party], "You follow the author"),
             ("nearby", [near], "The author is followed by"),
             ("channels", [tagged], "You subscribe to"),
         ):
             assert await threads_of(site, show=show) == keys
-            assert said in (await site.get(f"/?show={show}")).text
+            assert text in (await site.get(f"/?show={show}")).text
             assert count_fresh(site.service.peer_for("social"), site.own, 0, show=show) == len(keys)
         assert "Oven party" in (await site.get(f"/people/{segment_of(anna.id)}")).text
         assert (await site.post("/channels", {"channel": "#"})).status_code == 400
@@ -67,15 +67,17 @@ def test_pages_hold_each_thread_and_channel_once(
             author = chance.choice([early, stranger])
             author.write(type="post", text="y", root=chance.choice(roots), channel=channel)
         await site.receive(early, stranger, late)
-        for each, channel in ((early, "a"), (late, "b")):
-            await site.call("social.follow", each.id)
+        for poster, channel in ((early, "a"), (late, "b")):
+            await site.call("social.follow", poster.id)
             await site.call("social.subscribe", {"channel": channel})
         await site.call("moderation.mute", {"word": "finale"})
         assert sorted(await threads_of(site, limit=2)) == sorted(roots[:10])
         pages = [await site.call("social.channels")]
         while before := pages[-1]["olderBefore"]:
             pages.append(await site.call("social.channels", {"before": before}))
-        listed = [each for page in pages for each in page["subscribed"] + page["others"]]
-        assert sorted((each["name"], each["posts"]) for each in listed) == [(n, 8) for n in "abcde"]
+        listed = [entry for page in pages for entry in page["subscribed"] + page["others"]]
+        assert sorted((entry["name"], entry["posts"]) for entry in listed) == [
+            (n, 8) for n in "abcde"
+        ]
 
     visit(scene)

@@ -9,13 +9,13 @@ import pytest
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 
-LINKS = [f"![]({blob_id_from_bytes(bytes([each]) * 32)})" for each in range(60)]
+LINKS = [f"![]({blob_id_from_bytes(bytes([number]) * 32)})" for number in range(60)]
 
 
 def test_the_larger_cause_is_named_and_the_advice_works(play: Callable[[Any], None]) -> None:
     async def scene(village: Any) -> None:
-        async def post(words: str, links: list[str]) -> None:
-            await village.call("social.post", {"text": "\n\n".join([words, *links])})
+        async def post(text: str, links: list[str]) -> None:
+            await village.call("social.post", {"text": "\n\n".join([text, *links])})
 
         with pytest.raises(ApiError, match="characters too long"):
             await post("a" * 7600, LINKS[:2])

@@ -66,15 +66,15 @@ class Town:
         return html.unescape(" ".join(re.sub("<[^>]*>", "", page.text).split()))
 
     async def claims(self, feed: str) -> list[tuple[str, str]]:
-        found = await self.site.call("social.moves", feed)
-        return [(each["old"], claim["new"]) for each in found for claim in each["claims"]]
+        moves = await self.site.call("social.moves", feed)
+        return [(move["old"], claim["new"]) for move in moves for claim in move["claims"]]
 
     async def news(self) -> list[tuple[str, str]]:
         items = (await self.site.call("activity.list", {"kind": "update"}))["items"]
         return [(item["author"], item["detail"]) for item in items]
 
     def relations(self) -> list[int | None]:
-        return [self.site.service.context.relation(each.id) for each in (self.old, self.new)]
+        return [self.site.service.context.relation(person.id) for person in (self.old, self.new)]
 
 
 def in_town(visit: Visit, writer: Any, scene: Any, **how: bool) -> None:
@@ -141,8 +141,8 @@ def test_a_private_follow_moves_without_telling_anybody(visit: Visit, writer: An
         count = len(site.own_messages())
         assert not (await town.answer("accept"))["isPublic"]
         assert town.relations() == [NEITHER, FOLLOWS]
-        made = await site.post("/settings/data", {"act": "create", "name": "script"})
-        token = re.findall('id="token" value="(.*?)"', made.text)[0]
+        response = await site.post("/settings/data", {"act": "create", "name": "script"})
+        token = re.findall('id="token" value="(.*?)"', response.text)[0]
         headers = {"cookie": "", "authorization": f"Bearer {token}"}
         twin = (await site.get(f"/people/{segment_of(town.new.id)}.json", headers)).json()
         assert twin["moves"][0]["claims"][0]["state"] == "open"
@@ -152,7 +152,7 @@ def test_a_private_follow_moves_without_telling_anybody(visit: Visit, writer: An
         log = site.service.store.log
         written = log.run(site.own, count + 1, log.received(site.own), 1 << 20)
         assert len(written) == 6
-        assert all(b'.box"' in each.data for each in written)
+        assert all(b'.box"' in message.data for message in written)
 
     in_town(visit, writer, scene, is_private=True)
 
@@ -246,7 +246,7 @@ def test_a_thief_cannot_vouch_and_a_rival_is_shown(visit: Visit, writer: Any) ->
         old.write(encode_follow(thief.id))
         old.write(encode_answer(old.id, thief.id, is_accepted=True))
         await site.receive(old, thief)
-        ((_, rival),) = [each["claims"] for each in await site.call("social.moves")]
+        ((_, rival),) = [move["claims"] for move in await site.call("social.moves")]
         assert (rival["new"], rival["acceptedBy"], rival["isNear"]) == (thief.id, [], False)
         for feed in (old.id, town.new.id, thief.id):
             assert "has signed 2 claims, so it may have been stolen" in await town.profile(feed)
@@ -278,15 +278,15 @@ def test_a_thousand_strangers_neither_notify_nor_bury(visit: Visit, writer: Any)
     async def scene(town: Town, site: Any) -> None:
         old = town.old
         strangers = [writer(5) for _ in range(1000)]
-        for number, each in enumerate(strangers):
-            each.identity = generate_identity(number.to_bytes(32, "big"))
-            each.id = each.identity.id
-            each.write(encode_move(old.identity, each.id))
+        for number, stranger in enumerate(strangers):
+            stranger.identity = generate_identity(number.to_bytes(32, "big"))
+            stranger.id = stranger.identity.id
+            stranger.write(encode_move(old.identity, stranger.id))
         town.new.write(encode_move(old.id, town.new.id))  # the latest, and without a signature
         await site.receive(*strangers, town.new)
-        (found,) = await site.call("social.moves")
-        assert (found["count"], len(found["claims"])) == (1001, CLAIMS_MAX)
-        assert found["claims"][0]["new"] == town.new.id
+        (move,) = await site.call("social.moves")
+        assert (move["count"], len(move["claims"])) == (1001, CLAIMS_MAX)
+        assert move["claims"][0]["new"] == town.new.id
         assert [author for author, _ in await town.news()] == [town.new.id]
         last = strangers[-1].id
         assert {(old.id, last), (old.id, town.new.id)} <= {*await town.claims(last)}
@@ -395,7 +395,7 @@ def test_a_friend_of_a_friend_learns_of_it_and_accepts_in_the_terminal() -> None
             with cy.offline():
                 new.publish(encode_move(old, new.id))
                 apart.enter_context(new.offline())
-            assert [each.claims[0].is_near for each in cy.call(ListMoves())] == [True]
+            assert [move.claims[0].is_near for move in cy.call(ListMoves())] == [True]
         bo.call("social.answerMove", old.id, new.id, "accept")
         listed = cy.run("moves").stdout
         assert new.id in listed
@@ -435,8 +435,8 @@ def test_an_ambiguous_name_marks_the_old_identity(visit: Visit, writer: Any) -> 
         await site.call("social.answerMove", town.old.id, town.new.id, "accept")
         with pytest.raises(ApiError, match="ambiguous") as raised:
             await resolve_id(client, "Anna", FEED)  # one may want to block the stolen one
-        told = raised.value.message + raised.value.hint
-        assert f"{town.old.id}  Anna  their old identity" in told
-        assert f"{town.new.id}  Anna  you follow them" in told
+        refusal = raised.value.message + raised.value.hint
+        assert f"{town.old.id}  Anna  their old identity" in refusal
+        assert f"{town.new.id}  Anna  you follow them" in refusal
 
     visit(scene)

@@ -43,8 +43,8 @@ def test_names_that_only_look_alike_are_others(
     viewer.receive(anna, bert, carl)
     # This holds even if none of the first candidates matches.
     for limit in (1, 50):
-        found = feeds_named(viewer.store, viewer.id, "orjan", limit=limit)
-        assert found == {anna.id: "Orjan"}, limit
+        names = feeds_named(viewer.store, viewer.id, "orjan", limit=limit)
+        assert names == {anna.id: "Orjan"}, limit
 
 
 def test_a_name_given_by_the_owner_wins_on_every_page(viewer: Any, anna: Any, bert: Any) -> None:
@@ -73,8 +73,8 @@ def test_a_renamed_person_keeps_their_own_name_unless_another_has_it(
     call(viewer.me, anna, "Bore")
     viewer.receive(anna, viewer.me)
     assert feeds_named(viewer.store, viewer.id, "anna mill") == {anna.id: "Anna Mill"}
-    (found,) = people_named(viewer.store, viewer.id, "Anna Mill")
-    assert (found.feed, found.is_exact) == (anna.id, True)
+    (person,) = people_named(viewer.store, viewer.id, "Anna Mill")
+    assert (person.feed, person.is_exact) == (anna.id, True)
     call(bert, bert, "Anna Mill")
     viewer.receive(bert)
     assert feeds_named(viewer.store, viewer.id, "anna mill") == {bert.id: "Anna Mill"}
@@ -119,8 +119,8 @@ def test_a_short_list_reads_few_claims_but_has_follows_and_exact_names(
     for number, person in enumerate(crowd(anna, 9)):
         call(person, person, f"Kimberly {number}")
         viewer.receive(person)
-    found = people_called(viewer.store, viewer.id, "kim", limit=3)
-    assert [*found.values()] == ["Kimura", "Kim", "Kimberly 5"]
+    names = people_called(viewer.store, viewer.id, "kim", limit=3)
+    assert [*names.values()] == ["Kimura", "Kim", "Kimberly 5"]
     assert len(people_called(viewer.store, viewer.id, "kim")) == 11
 
 
@@ -153,17 +153,17 @@ def test_lists_by_name_are_paged_like_the_whole(
         while True:
             page = people(viewer.store, viewer.id, kind, name=name, before=before, limit=2)
             assert len(page.people) == 2 or page.older_before is None
-            seen += [each.feed for each in page.people]
+            seen += [person.feed for person in page.people]
             before = page.older_before
             if before is None:
                 return seen
 
     fitting = {others[n].id for n in (0, 1, 3, 5, 6, 8, 9, 11)}
-    found = pages("ANN")
-    assert set(found) == fitting
-    assert len(found) == len(fitting)
-    whole = [each.feed for each in people(viewer.store, viewer.id, kind).people]
-    assert found == [feed for feed in whole if feed in fitting]
+    paged = pages("ANN")
+    assert set(paged) == fitting
+    assert len(paged) == len(fitting)
+    whole = [person.feed for person in people(viewer.store, viewer.id, kind).people]
+    assert paged == [feed for feed in whole if feed in fitting]
     assert set(pages("🌱")) == {others[n].id for n in (3, 7, 11)}
     assert pages(" ") == whole
     assert pages("zzz") == pages('"') == pages("\0") == []

@@ -17,12 +17,12 @@ SHORT_POST = {"type": "feed", "text": "Plums to give away", "tags": []}
 
 
 async def streamed(site: Any, method: str, key: str) -> list[Any]:
-    return [each async for each in OfflineClient(site.service).source(method, {"id": key})]
+    return [entry async for entry in OfflineClient(site.service).source(method, {"id": key})]
 
 
 async def found(site: Any, query: str) -> list[str]:
     answer = await site.call("social.search", {"query": query})
-    return [each["message"]["key"] for each in answer["found"]]
+    return [hit["message"]["key"] for hit in answer["found"]]
 
 
 async def own_post(site: Any, **content: Any) -> str:
@@ -46,8 +46,8 @@ def test_our_edit_and_its_copy_count_as_one(visit: Any) -> None:
     async def scene(site: Any) -> None:
         key, log = await own_post(site, contentWarning="food"), site.service.store.log
         texts = [f"plum{number % 2}" for number in range(12)]  # more than a page
-        edits = [(await site.call("social.edit", {"id": key, "text": each})) for each in texts]
-        keys = [each["message"]["key"] for each in edits]
+        edits = [(await site.call("social.edit", {"id": key, "text": text})) for text in texts]
+        keys = [edit["message"]["key"] for edit in edits]
         copy = log.at(site.own, log.received(site.own) - 1)
         assert json.loads(copy.data)["content"] == {
             "type": "post-edit",
@@ -57,7 +57,7 @@ def test_our_edit_and_its_copy_count_as_one(visit: Any) -> None:
             "contentWarning": "food",
         }
         versions = await streamed(site, "social.history", key)
-        assert [each["key"] for each in versions] == [*keys[::-1], key]
+        assert [version["key"] for version in versions] == [*keys[::-1], key]
         (post,) = await streamed(site, "social.thread", key)
         assert (post["edited"], await found(site, "plum1")) == (keys[-1], [key])
 
@@ -68,9 +68,9 @@ def test_our_edit_and_its_copy_count_as_one(visit: Any) -> None:
 
         await site.call("social.delete", {"id": key})
         assert await found(site, "plum1") == []
-        for each in (key, copy.key, keys[-1]):
+        for message_id in (key, copy.key, keys[-1]):
             for ending in ("", ".json"):
-                page = await site.get(f"/message/{segment_of(each)}{ending}")
+                page = await site.get(f"/message/{segment_of(message_id)}{ending}")
                 assert (page.status_code, "plum1" in page.text) == (200, False)
 
     visit(scene)
@@ -92,7 +92,7 @@ def test_a_tombstone_deletes_no_record(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
         types = ("position", "poll", "circle", "market/account-entry", "identity-move", "vote")
-        keys = [anna.write(type=each, text="stays") for each in (*types, "post")]
+        keys = [anna.write(type=kind, text="stays") for kind in (*types, "post")]
         for key in keys:
             anna.write(type="tombstone", target=key)
         await site.receive(anna)
@@ -114,7 +114,7 @@ def test_cards_on_home(visit: Any, writer: Any, content: Any, words: list[str]) 
         async def shown() -> list[str]:
             await site.receive(anna, bert)
             page = re.sub('(?s)<details class="cw">.*?</details>', "", (await site.get("/")).text)
-            return [each for each in words if re.search(rf"\b{each}\b", page)]
+            return [word for word in words if re.search(rf"\b{word}\b", page)]
 
         key = anna.write({**content, "author": bert.id})
         bert.write(type="tombstone", target=key, author=anna.id)
@@ -145,7 +145,7 @@ def test_mentions_and_hashtags_of_a_short_post(visit: Any, writer: Any) -> None:
         key = anna.write({**SHORT_POST, "mentions": [{"link": site.own}, {"link": "#garden"}]})
         for expected in (paths, []):
             await site.receive(anna)
-            assert [each for each in paths if "Plums" in (await site.get(each)).text] == expected
+            assert [path for path in paths if "Plums" in (await site.get(path)).text] == expected
             anna.write(type="tombstone", target=key)
 
     visit(scene)

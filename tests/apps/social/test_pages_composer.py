@@ -9,8 +9,8 @@ from lichen.node.interface.paths import segment_of
 Visit = Callable[[Any], None]
 
 
-def draft_of(site: Any, place: str = "new") -> str | None:
-    draft = site.service.store.local.drafts.get(place)
+def draft_of(site: Any, draft_key: str = "new") -> str | None:
+    draft = site.service.store.local.drafts.get(draft_key)
     return None if draft is None else str(draft.text)
 
 
@@ -36,7 +36,7 @@ def test_write_look_publish(visit: Visit) -> None:
         (post,) = site.own_messages()
         assert post["text"] == text.replace("\r\n", "\n")
         assert post["channel"] == "garden"
-        assert [each["link"] for each in post["mentions"]] == ["#two"]
+        assert [mention["link"] for mention in post["mentions"]] == ["#two"]
         assert answer.headers["location"].startswith("/thread/")
         assert "<strong>bold</strong>" in (await site.get(answer.headers["location"])).text
         assert draft_of(site) is None
@@ -105,7 +105,7 @@ def test_while_publishing_waits_nothing_is_lost(visit: Visit) -> None:
 
 def test_a_refused_post_gets_a_hint(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        for fields, words in (
+        for fields, reason in (
             ({"text": " "}, "A post needs text"),
             ({}, "A post needs text"),
             ({"text": "x" * 9000}, "too long"),
@@ -115,7 +115,7 @@ def test_a_refused_post_gets_a_hint(visit: Visit) -> None:
         ):
             answer = await site.post("/write", {**fields, "act": "publish"})
             assert answer.status_code == 400, fields
-            assert words in answer.text
+            assert reason in answer.text
             assert (
                 f">\n{fields.get('text', '').replace(chr(34), '&#34;')}</textarea>" in answer.text
             )

@@ -30,14 +30,14 @@ def restart(site: Any) -> None:
 def kept(site: Any) -> list[str]:
     """Return what is stored of all typed fields."""
     drafts = site.service.store.local.drafts.all()
-    return sorted(each.text for key, each in drafts.items() if not key.endswith(" writer"))
+    return sorted(draft.text for key, draft in drafts.items() if not key.endswith(" writer"))
 
 
 def test_two_forms_keep_two_drafts_and_both_are_found(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        one, two = [form_of((await site.get("/write")).text) for _ in range(2)]
-        await site.post("/draft", {**one, "text": "first words", "channel": "#bread"})
-        await site.post("/draft", {**two, "text": "second words"})
+        first, second = [form_of((await site.get("/write")).text) for _ in range(2)]
+        await site.post("/draft", {**first, "text": "first words", "channel": "#bread"})
+        await site.post("/draft", {**second, "text": "second words"})
         page = (await site.get("/write")).text
         assert ">\nsecond words</textarea>" in page
         link = re.search(r'href="([^"]+)"><bdi>first words', page)
@@ -45,12 +45,12 @@ def test_two_forms_keep_two_drafts_and_both_are_found(visit: Visit) -> None:
         page = (await site.get(link[1])).text
         assert ">\nfirst words</textarea>" in page
         assert 'value="#bread"' in page
-        assert form_of(page)["draft"] == one["draft"]
+        assert form_of(page)["draft"] == first["draft"]
         anew = (await site.get("/write?anew")).text
         assert ">\n</textarea>" in anew
         assert "first words" in anew
         assert "second words" in anew
-        await site.post("/write", {**one, "text": "first words"})
+        await site.post("/write", {**first, "text": "first words"})
         page = (await site.get("/write")).text
         assert "first words" not in page
         assert ">\nsecond words</textarea>" in page
@@ -160,8 +160,8 @@ def test_drafts_of_an_earlier_version_are_resumed(visit: Visit, writer: Any) -> 
         root = anna.write(type="post", text="root")
         await site.receive(anna)
         local = site.service.store.local
-        for place, text in (("new", "an old post"), (root, "an old reply")):
-            await asyncio.wrap_future(local.drafts.save(place, text, 1.0))
+        for draft_key, text in (("new", "an old post"), (root, "an old reply")):
+            await asyncio.wrap_future(local.drafts.save(draft_key, text, 1.0))
         for path, text in (
             ("/write", "an old post"),
             (f"/thread/{segment_of(root)}", "an old reply"),

@@ -54,7 +54,7 @@ def test_the_form_warns_while_a_film_with_a_location_is_attached(visit: Visit) -
 def test_voice_notes_get_a_player_and_rare_ones_a_link_too(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         notes = {"a.m4a": mp4(b"soun"), "b.aac": b"\xff\xf1\x60\x40", "c.amr": b"#!AMR\n"}
-        files = [("files", each) for each in notes.items()]
+        files = [("files", file) for file in notes.items()]
         page = (await site.post("/write", {"text": "", "act": "preview"}, files=files)).text
         assert re.findall(r'<audio [^>]*aria-label="(.*?)"', page) == list(notes)
         assert re.findall(r'download="(.*?)"', page) == ["c.amr"]
@@ -76,7 +76,7 @@ def test_files_come_with_the_form_and_are_described_before_they_are_published(vi
         assert answer.status_code == 303
         (post,) = site.own_messages()
         assert post["text"].startswith("Look\n\n![A square](&")
-        assert [each["type"] for each in post["mentions"]] == ["image/png", "application/pdf"]
+        assert [mention["type"] for mention in post["mentions"]] == ["image/png", "application/pdf"]
         thread = await site.get(answer.headers["location"])
         assert 'alt="A square"' in thread.text
         assert 'download="b.pdf"' in thread.text
@@ -101,17 +101,19 @@ def test_a_picture_alone_is_a_post_and_nothing_is_none(visit: Visit) -> None:
 
 def test_drafts_errors_and_edits_keep_the_attachments(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        first, second = (f"![{each}]({blob_id_from_bytes(each.encode() * 32)})" for each in "ab")
-        words = f"Above\n\n![inside]({MISSING})\n\nBelow"
+        first, second = (
+            f"![{letter}]({blob_id_from_bytes(letter.encode() * 32)})" for letter in "ab"
+        )
+        body = f"Above\n\n![inside]({MISSING})\n\nBelow"
         # As a released version saved it: one text, with blank lines after the last link.
-        await site.post("/draft", {"text": f"{words}\n\n{first}\n\n{second}\n\n"})
+        await site.post("/draft", {"text": f"{body}\n\n{first}\n\n{second}\n\n"})
         typed = typed_in((await site.get("/write")).text)
-        assert (typed["text"], typed["attached"]) == (words, f"{first} {second}")
+        assert (typed["text"], typed["attached"]) == (body, f"{first} {second}")
         refused = await site.post("/write", {**typed, "text": "long " * 2000, "act": "publish"})
         assert (refused.status_code, typed_in(refused.text)["attached"]) == (400, typed["attached"])
 
         path = (await site.post("/write", {**typed, "act": "publish"})).headers["location"]
-        assert site.own_messages()[-1]["text"] == f"{words}\n\n{first}\n\n{second}"
+        assert site.own_messages()[-1]["text"] == f"{body}\n\n{first}\n\n{second}"
         edit = path.replace("thread", "message") + "/edit"
         assert typed_in((await site.get(edit)).text) == typed
         await site.post(edit, {**typed, f"remove {first[5:-1]}": "on", "act": "publish"})
@@ -157,11 +159,11 @@ def test_only_what_friends_show_is_asked_for(
         if is_followed:
             await site.call("publish", {"type": "contact", "contact": other.id, "following": True})
         await site.receive(other)
-        shown = await site.get(f"/thread/{segment_of(key)}")
-        assert "A heron" in shown.text
-        assert '<img src="/blob' not in shown.text
-        assert ("Connected computers are being asked" in shown.text) is is_followed
-        assert ("Get it" in shown.text) is not is_followed
+        page = await site.get(f"/thread/{segment_of(key)}")
+        assert "A heron" in page.text
+        assert '<img src="/blob' not in page.text
+        assert ("Connected computers are being asked" in page.text) is is_followed
+        assert ("Get it" in page.text) is not is_followed
         assert await wanted(site) == ({MISSING} if is_followed else set())
 
     visit(scene)

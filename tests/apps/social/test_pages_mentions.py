@@ -45,15 +45,15 @@ def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) 
         root = anna.write(type="post", text="root")
         await site.receive(anna)
         fields = {"text": 'hi @Anna "A"', "root": root, "answers": root}
-        asked = await site.post("/write", {**fields, "act": "publish"})
-        assert asked.status_code == 200
+        question = await site.post("/write", {**fields, "act": "publish"})
+        assert question.status_code == 200
         assert posts(site) == []
-        assert "This is not published yet." in asked.text
-        assert asked.text.count(" autofocus") == 1
-        assert " checked" not in asked.text
-        assert ">\nhi @Anna &#34;A&#34;</textarea>" in asked.text
-        assert f'name="answers" value="{root}"' in asked.text
-        radios = re.findall(r'type="radio" name="([^"]+)" value="([^"]+)"', asked.text)
+        assert "This is not published yet." in question.text
+        assert question.text.count(" autofocus") == 1
+        assert " checked" not in question.text
+        assert ">\nhi @Anna &#34;A&#34;</textarea>" in question.text
+        assert f'name="answers" value="{root}"' in question.text
+        radios = re.findall(r'type="radio" name="([^"]+)" value="([^"]+)"', question.text)
         assert {value for _, value in radios} == {anna.id, other.id, "nobody"}
         (field,) = {html.unescape(name) for name, _ in radios}
         unsure = await site.post("/write", {**fields, field: ""})

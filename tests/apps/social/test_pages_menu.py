@@ -11,8 +11,8 @@ Visit = Callable[[Any], None]
 
 async def entries(site: Any, key: str) -> list[str]:
     page = (await site.get(f"/message/{segment_of(key)}/menu")).text
-    found = re.findall(r'class="menu-item[^>]*>(.*?)</(?:a|button|summary)>', page)
-    return [re.sub("<[^>]*>", "", each) for each in found]
+    labels = re.findall(r'class="menu-item[^>]*>(.*?)</(?:a|button|summary)>', page)
+    return [re.sub("<[^>]*>", "", label) for label in labels]
 
 
 def test_the_menu_offers_what_fits_the_message_and_follows_its_state(

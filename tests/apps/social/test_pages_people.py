@@ -46,9 +46,9 @@ class Blobs:
 
 @pytest.fixture
 def blobs(monkeypatch: pytest.MonkeyPatch) -> Blobs:
-    kept = Blobs()
-    monkeypatch.setattr(Service, "blobs", kept, raising=False)
-    return kept
+    fake = Blobs()
+    monkeypatch.setattr(Service, "blobs", fake, raising=False)
+    return fake
 
 
 def picture(kind: str = "PNG") -> bytes:
@@ -76,8 +76,8 @@ def test_lists_of_people(visit: Visit, writer: Any) -> None:
             "blocked": "You have not blocked anybody.",
             "nonsense": "You are not following anybody yet",
         }
-        for kind, words in empty.items():
-            assert words in (await site.get(f"/people?kind={kind}")).text
+        for kind, notice in empty.items():
+            assert notice in (await site.get(f"/people?kind={kind}")).text
         anna = writer(1)
         others = [writer(number) for number in range(2, 64)]
         anna.write(type="contact", contact=site.own, following=True)
@@ -125,10 +125,10 @@ def test_somebody_is_found_in_a_list_by_name(visit: Visit, writer: Any) -> None:
             path_of(people[0].id, "/relate"), {"act": "follow", "back": html.unescape(back)}
         )
         assert answer.headers["location"] == html.unescape(more[1])
-        (one,) = re.findall(
+        (segment,) = re.findall(
             r'class="name" href="/people/([^"]+)"', (await site.get("/people?name=07")).text
         )
-        assert one == segment_of(people[7].id)
+        assert segment == segment_of(people[7].id)
         nobody = (await site.get("/people?name=%3Cscript%3E")).text
         assert "Nobody in this list has this name" in nobody
         assert 'href="/search?q=%3Cscript%3E"' in nobody
@@ -148,12 +148,12 @@ def test_past_the_last_page_the_list_is_not_called_empty(visit: Visit, writer: A
             page = (await site.get(f"{path}?before=1")).text
             assert "Nothing more" in page, path
             assert 'href="/welcome"' not in page
-            for words in (
+            for text in (
                 "You are not following anybody",
                 "You have no threads by them",
                 "You have no messages from this channel",
             ):
-                assert words not in page
+                assert text not in page
 
     visit(scene)
 
@@ -329,8 +329,8 @@ def test_a_picture_is_published_small_and_hostile_ones_are_not(visit: Visit, blo
         assert answer.status_code == 303
         (about,) = site.own_messages()
         assert about["image"] == blob_id_from_bytes((1).to_bytes(32, "big"))
-        shown = await site.get(path_of(site.own))
-        assert f'src="/blob/{segment_of(about["image"])}?preview=1"' in shown.text
+        profile_page = await site.get(path_of(site.own))
+        assert f'src="/blob/{segment_of(about["image"])}?preview=1"' in profile_page.text
         sent = await site.get(f"/blob/{segment_of(about['image'])}")
         assert sent.headers["content-type"] == "image/jpeg"
         assert sent.content == blobs.added[0]
@@ -391,11 +391,11 @@ def test_search_finds_or_says_that_nothing_fits(visit: Visit, writer: Any) -> No
             answer = await site.get(f"/search?q={quote(query, safe='')}")
             assert (answer.status_code, answer.headers["location"]) == (303, to), query
         for query in ("anna", "@ANNA", anna.id[:8], anna.id[1:8]):
-            found = (await site.get(f"/search?q={quote(query, safe='')}")).text
-            assert path_of(anna.id) in found, query
+            search_page = (await site.get(f"/search?q={quote(query, safe='')}")).text
+            assert path_of(anna.id) in search_page, query
         for query in (post[:9], post[1:9]):
-            found = (await site.get(f"/search?q={quote(query, safe='')}")).text
-            assert segment_of(post) in found, query
+            search_page = (await site.get(f"/search?q={quote(query, safe='')}")).text
+            assert segment_of(post) in search_page, query
         rubbish = [
             *("zzz", "ssb:", "ssb:rubbish", "ssb:message/classic/x", "#", "#.", "%", "&", "&x"),
             *("%%", "%s", "_", "*", "'", '"; DROP', "\x00", "\u202e", "x" * 5000, "@" + "x" * 60),
@@ -428,13 +428,13 @@ def test_a_picture_sent_with_an_invalid_name_is_not_stored(visit: Visit, blobs: 
 
 def test_only_pictures_of_replicated_people_are_requested(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        asked: list[str] = []
-        site.service.shell.blobs.want = asked.append
+        wanted: list[str] = []
+        site.service.shell.blobs.want = wanted.append
         anna = writer(1)
         bert = writer(2)
         pictures = {
-            each.id: blob_id_from_bytes(bytes([number]) * 32)
-            for number, each in enumerate((anna, bert))
+            person.id: blob_id_from_bytes(bytes([number]) * 32)
+            for number, person in enumerate((anna, bert))
         }
         for feed, image in pictures.items():
             anna.write(type="about", about=feed, image=image)
@@ -443,12 +443,12 @@ def test_only_pictures_of_replicated_people_are_requested(visit: Visit, writer: 
         await until_kept(site, anna.id, is_kept=True)
         for feed in pictures:
             await site.get(path_of(feed))
-        assert set(asked) == {pictures[anna.id]}
-        asked.clear()
+        assert set(wanted) == {pictures[anna.id]}
+        wanted.clear()
         await site.call("social.block", {"id": anna.id})
         await until_kept(site, anna.id, is_kept=False)
         await site.get(path_of(anna.id))
-        assert asked == []
+        assert wanted == []
 
     visit(scene)
 

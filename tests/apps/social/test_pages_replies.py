@@ -49,15 +49,15 @@ def test_the_answered_message_is_in_branch(
         fields = form_of(page)
         assert (fields["root"], fields["answers"]) == (root, keys[answered])
         look = (await site.post("/write", {**fields, "text": "hello", "act": "preview"})).text
-        for each in (page, look):
-            assert "Replying to <a" in each
+        for markup in (page, look):
+            assert "Replying to <a" in markup
             if answered == "early":
-                assert ">an early question</blockquote>" in each
+                assert ">an early question</blockquote>" in markup
         sent = await site.post("/write", {**form_of(look), "text": "hello"})
         assert sent.status_code == 303
         (post,) = site.own_messages()
-        named = keys[branch] if isinstance(branch, str) else [keys[name] for name in branch]
-        assert (post["root"], post["branch"]) == (root, named)
+        expected = keys[branch] if isinstance(branch, str) else [keys[name] for name in branch]
+        assert (post["root"], post["branch"]) == (root, expected)
 
     visit(scene)
 
@@ -66,11 +66,11 @@ def test_switching_to_a_thread_reply_keeps_the_text(visit: Visit, writer: Any) -
     async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
-        one = anna.write(type="post", text="one", root=root, branch=root)
-        two = anna.write(type="post", text="two", root=root, branch=one)
+        first = anna.write(type="post", text="one", root=root, branch=root)
+        second = anna.write(type="post", text="two", root=root, branch=first)
         await site.receive(anna)
         fields = form_of(
-            (await site.get(f"/thread/{segment_of(one)}?answer={segment_of(one)}")).text
+            (await site.get(f"/thread/{segment_of(first)}?answer={segment_of(first)}")).text
         )
         back = await site.post("/write", {**fields, "text": "half a thought", "act": "thread"})
         assert site.own_messages() == []
@@ -79,7 +79,7 @@ def test_switching_to_a_thread_reply_keeps_the_text(visit: Visit, writer: Any) -
         assert "Replying to" not in page
         assert "answers" not in form_of(page)
         await site.post("/write", {**form_of(page), "text": "half a thought"})
-        assert site.own_messages()[-1]["branch"] == two
+        assert site.own_messages()[-1]["branch"] == second
 
     visit(scene)
 
@@ -88,15 +88,15 @@ def test_a_draft_remembers_whom_it_answers(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
-        one = anna.write(type="post", text="one", root=root, branch=root)
+        reply = anna.write(type="post", text="one", root=root, branch=root)
         await site.receive(anna)
         path = f"/thread/{segment_of(root)}"
-        fields = form_of((await site.get(f"{path}?answer={segment_of(one)}")).text)
+        fields = form_of((await site.get(f"{path}?answer={segment_of(reply)}")).text)
         await site.post("/draft", {**fields, "text": "to one"})
-        assert form_of((await site.get(path)).text)["answers"] == one
+        assert form_of((await site.get(path)).text)["answers"] == reply
         other = form_of((await site.get(f"{path}?answer={segment_of(root)}")).text)
         assert other["answers"] == root, "what was pressed last counts"
-        for wrong in ("x", "%", segment_of(one)[:-1]):
+        for wrong in ("x", "%", segment_of(reply)[:-1]):
             assert "answers" not in form_of((await site.get(f"{path}?answer={wrong}")).text)
 
     visit(scene)
@@ -126,15 +126,15 @@ def test_a_thread_with_many_heads_can_be_answered(visit: Visit, writer: Any) -> 
         root = anna.write(type="post", text="root")
         # An author's second reply follows their first, so each head needs another author.
         others = [writer(number) for number in range(2, 2 * BRANCH_MAX + 5)]
-        ends = [each.write(type="post", text="end", root=root, branch=root) for each in others]
+        ends = [other.write(type="post", text="end", root=root, branch=root) for other in others]
         await site.receive(anna, *others)
-        for asked in ("", f"?answer={segment_of(ends[0])}"):
-            fields = form_of((await site.get(f"/thread/{segment_of(root)}{asked}")).text)
+        for query in ("", f"?answer={segment_of(ends[0])}"):
+            fields = form_of((await site.get(f"/thread/{segment_of(root)}{query}")).text)
             assert (await site.post("/write", {**fields, "text": "all"})).status_code == 303
-        whole, one = site.own_messages()
+        whole, to_one_end = site.own_messages()
         assert sorted(whole["branch"]) == sorted(ends[-BRANCH_MAX:])
-        assert one["branch"][0] == ends[0]
-        assert len(one["branch"]) == BRANCH_MAX
+        assert to_one_end["branch"][0] == ends[0]
+        assert len(to_one_end["branch"]) == BRANCH_MAX
 
     visit(scene)
 

@@ -156,8 +156,8 @@ def test_the_nearest_stand_first_among_people(visit: Visit, writer: Any) -> None
         await site.receive(*people)
         friend = max(people, key=lambda person: person.id)
         await site.call("social.follow", {"id": friend.id})
-        shown = re.findall(r'class="name" href="/people/([^"]+)"', await page_of(site, "kim"))
-        assert shown[0] == segment_of(friend.id)
+        segments = re.findall(r'class="name" href="/people/([^"]+)"', await page_of(site, "kim"))
+        assert segments[0] == segment_of(friend.id)
 
     visit(scene)
 
@@ -226,7 +226,7 @@ def test_only_the_page_shows_a_private_match_unasked(visit: Visit) -> None:
             answer = await site.call("social.search", {"query": query})
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
 
-        app = next(each for each in site.service.apps if each.name == "social")
+        app = next(app for app in site.service.apps if app.name == "social")
         seen = await search_messages(PublicScriptPeer(site.service, app), "marzipan")
         assert isinstance(seen, SearchResult)
         assert seen.has_private is None, "a token for public data learns nothing"
@@ -312,9 +312,9 @@ def test_slow_prefix_matching_does_not_delay_the_page(
     real = search.search_messages
 
     async def search_then_hurry(*args: Any, **options: Any) -> Any:
-        found = await real(*args, **options)
+        answer = await real(*args, **options)
         monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)  # the search has the same timeout
-        return found
+        return answer
 
     async def never(*_args: Any) -> list[str]:
         await asyncio.Event().wait()
@@ -372,8 +372,8 @@ def test_the_method_answers_with_messages_and_excerpts(play: Play, anna: Any) ->
         options = {"query": "stone", "after": answer["after"]}
         rest = await village.call("social.search", options)
         assert rest["after"] is None
-        found = [one["message"]["key"] for one in answer["found"] + rest["found"]]
-        assert sorted(found) == sorted(keys)
+        found_keys = [hit["message"]["key"] for hit in answer["found"] + rest["found"]]
+        assert sorted(found_keys) == sorted(keys)
         assert json.dumps(answer)
 
     play(scene)
@@ -381,16 +381,16 @@ def test_the_method_answers_with_messages_and_excerpts(play: Play, anna: Any) ->
 
 def test_the_method_refuses_with_a_hint(play: Play) -> None:
     async def scene(village: Any) -> None:
-        for options, words in (
+        for options, reason in (
             ({"query": " "}, "Enter something to search for"),
             ({"query": "a*"}, "too many words"),
             ({"query": "x", "limit": 0}, "whole number"),
             ({"query": "x", "after": "y"}, "not a valid position in a response"),
         ):
-            with pytest.raises(ApiError, match=words) as refused:
+            with pytest.raises(ApiError, match=reason) as refused:
                 await village.call("social.search", options)
             assert refused.value.slug == "usage"
-            assert refused.value.hint or "whole" in words
+            assert refused.value.hint or "whole" in reason
 
     play(scene)
 
@@ -416,10 +416,10 @@ def test_questions_circles_and_gatherings_are_found(visit: Visit, is_private: bo
         await publish(type="about", about=poll, name="Nickname", description="Other")
         await site.receive()
         scope, other = ("is:private", "") if is_private else ("", "is:private")
-        for words, key in expected.items():
-            found = (await site.call("social.search", {"query": f"{words} {scope}"}))["found"]
-            assert [each["message"]["key"] for each in found] == [key], words
-            assert not (await site.call("social.search", {"query": f"{words} {other}"}))["found"]
+        for query, key in expected.items():
+            hits = (await site.call("social.search", {"query": f"{query} {scope}"}))["found"]
+            assert [hit["message"]["key"] for hit in hits] == [key], query
+            assert not (await site.call("social.search", {"query": f"{query} {other}"}))["found"]
         assert not (await site.call("social.search", {"query": "nickname is:private"}))["found"]
         assert "<mark>Lentils</mark>" in await page_of(site, f"lentils {scope}")
         link = f'href="/gatherings/{segment_of(gathering)}"'

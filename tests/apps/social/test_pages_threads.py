@@ -109,10 +109,10 @@ def test_open_pages_learn_the_outcome_of_verification(visit: Visit, writer: Any)
         nowhere = f"7:{segment_of(NOWHERE)}"
         query = {"of": ",".join((first, newest, nowhere, segment_of(keys[0])[:9], "1:", ""))}
         visit = Visiting(site.service.peer_for("social"), words_for("en"), 0.0, query=query)
-        told = await watch_unchecked(visit)
-        assert set(told) == {newest, nowhere}, "what still waits is left out"
-        assert told[newest] is None
-        assert told[nowhere]["text"] == "removed"
+        updates = await watch_unchecked(visit)
+        assert set(updates) == {newest, nowhere}, "what still waits is left out"
+        assert updates[newest] is None
+        assert updates[nowhere]["text"] == "removed"
         await asyncio.wrap_future(site.service.store.wait_audited())
         assert (await watch_unchecked(visit))[first] is None
         assert second not in await watch_unchecked(visit), "it was not asked for"
@@ -129,20 +129,24 @@ def test_a_forged_text_is_not_confirmed_when_the_genuine_one_arrives(
         store = site.service.store
         key = anna.write({"type": "post", "text": "Łook"})
         anna.write(type="post", text="the end")
-        true = [RawMessage(each.author, each.sequence, each.data) for each in anna.messages]
+        true = [
+            RawMessage(message.author, message.sequence, message.data) for message in anna.messages
+        ]
         lowered = RawMessage(anna.id, 1, true[0].data.replace("Ł".encode(), b"A"))
         future = store.ingest([lowered, true[1]], verifies_all=False)
         site.service.shell.ingested(await asyncio.wrap_future(future), None)
         page = (await site.get(f"/message/{segment_of(key)}")).text
         assert "Aook" in page
-        (shown,) = UNCHECKED.findall(page)
-        visit = Visiting(site.service.peer_for("social"), words_for("en"), 0.0, query={"of": shown})
+        (marker,) = UNCHECKED.findall(page)
+        visit = Visiting(
+            site.service.peer_for("social"), words_for("en"), 0.0, query={"of": marker}
+        )
         assert await watch_unchecked(visit) == {}
         await asyncio.wrap_future(store.wait_audited())
-        assert (await watch_unchecked(visit))[shown]["text"] == "removed"
+        assert (await watch_unchecked(visit))[marker]["text"] == "removed"
         await site.receive(anna)
         assert store.log.get(key).data == true[0].data
-        assert (await watch_unchecked(visit))[shown]["text"] == "removed"
+        assert (await watch_unchecked(visit))[marker]["text"] == "removed"
 
     visit(scene)
 
@@ -273,12 +277,12 @@ def test_a_thread_without_its_root_can_be_read_and_answered(visit: Visit, writer
 
 def test_a_missing_message_explains_how_to_get_it(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        for place in ("thread", "message"):
-            page = await site.get(f"/{place}/{segment_of(NOWHERE)}")
+        for route in ("thread", "message"):
+            page = await site.get(f"/{route}/{segment_of(NOWHERE)}")
             assert page.status_code == 404
             assert "Follow its author" in page.text
             assert NOWHERE in page.text.replace("&#43;", "+")
-            cut = await site.get(f"/{place}/{segment_of(NOWHERE)[:-1]}")
+            cut = await site.get(f"/{route}/{segment_of(NOWHERE)[:-1]}")
             assert cut.status_code == 404
             assert "incomplete or mistyped" in cut.text
 
@@ -349,7 +353,7 @@ def test_hostile_messages_are_only_messages(visit: Visit, writer: Any) -> None:
         await be_at_home(site, anna)
         home = f"/people/{segment_of(anna.id)}"
         paths = ["/", "/?before=30", "/?before=15", home, f"{home}?before=20"]
-        paths += [f"/{place}/{segment_of(key)}" for key in keys for place in ("thread", "message")]
+        paths += [f"/{route}/{segment_of(key)}" for key in keys for route in ("thread", "message")]
         channels = set()
         for path in paths:
             page = await site.get(path)
@@ -387,14 +391,14 @@ def test_encrypted_and_unknown_messages_are_labelled(visit: Visit, writer: Any) 
         silent = anna.write(type="post", text=" \n ")
         careful = anna.write(type="post", text="boo", contentWarning="ghosts")
         await site.receive(anna)
-        said = {
+        notices = {
             sealed: "An encrypted message",
             strange: "A message of the type “campfire”",
             silent: "A post without text",
             careful: "Content warning:",
         }
-        for key, words in said.items():
-            assert words in (await site.get(f"/thread/{segment_of(key)}")).text
+        for key, notice in notices.items():
+            assert notice in (await site.get(f"/thread/{segment_of(key)}")).text
 
     visit(scene)
 
@@ -407,7 +411,7 @@ def test_what_blocked_people_wrote_is_hidden_with_words(visit: Visit, writer: An
         for number in range(150):
             bert.write(type="post", text="spite", root=root, branch=root)
             anna.write(type="post", text=f"{number}", root=root, branch=root)
-        theirs = bert.write(type="post", text="spiteful thread")
+        berts_thread = bert.write(type="post", text="spiteful thread")
         bert.write(type="vote", vote={"link": root, "value": 1, "expression": "spite-like"})
         await site.receive(anna, bert)
         await be_at_home(site, anna)
@@ -419,15 +423,15 @@ def test_what_blocked_people_wrote_is_hidden_with_words(visit: Visit, writer: An
         page = (await site.get(f"{path}?after=100")).text
         assert "spite" not in page
         assert "hidden because you block the author" in page
-        shown = (await site.get(f"{path}?hidden")).text
-        assert "spite" in texts_of(shown)
-        later = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', shown)
+        with_hidden = (await site.get(f"{path}?hidden")).text
+        assert "spite" in texts_of(with_hidden)
+        later = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', with_hidden)
         assert later
         assert "spite" in texts_of((await site.get(later[-1].replace("&amp;", "&"))).text)
-        own = (await site.get(f"/thread/{segment_of(theirs)}")).text
+        own = (await site.get(f"/thread/{segment_of(berts_thread)}")).text
         assert "spiteful" not in own
         assert "hidden" in own
-        assert "spiteful" in (await site.get(f"/thread/{segment_of(theirs)}?hidden")).text
+        assert "spiteful" in (await site.get(f"/thread/{segment_of(berts_thread)}?hidden")).text
 
     visit(scene)
 
@@ -451,8 +455,8 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
             answer = await site.post(react, {"value": "1", "expression": "❤"})
             assert answer.headers["location"] == f"{path}#m-{segment_of(root)}"
         assert len(site.own_messages()) == 1
-        mine = (await site.get(path)).text
-        assert 'aria-pressed="true"><span>Reacted</span><bdi>❤\ufe0f</bdi><span>3' in mine
+        after_reacting = (await site.get(path)).text
+        assert 'aria-pressed="true"><span>Reacted</span><bdi>❤\ufe0f</bdi><span>3' in after_reacting
         await site.post(react, {"value": "0", "expression": "❤"})
         assert "<bdi>❤\ufe0f 2</bdi>" in (await site.get(path)).text
         for fields in ({"value": "1", "expression": "x" * 5000}, {"value": "1", "expression": RTL}):
@@ -481,8 +485,8 @@ def test_any_channel_has_a_page(visit: Visit, writer: Any) -> None:
         older = re.search(r'href="([^"]+)" rel="next"', page.text)
         assert older is not None
         assert len(texts_of((await site.get(older[1])).text)) == 3
-        found = await site.get(f"/search?q={quote('#' + name, safe='')}")
-        assert len(texts_of((await site.get(found.headers["location"])).text)) == 12
+        redirect = await site.get(f"/search?q={quote('#' + name, safe='')}")
+        assert len(texts_of((await site.get(redirect.headers["location"])).text)) == 12
 
     visit(scene)
 
@@ -502,7 +506,7 @@ def test_pages_report_indexing_progress(
 ) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
-        told = "Some new messages are not shown here yet."
+        notice = "Some new messages are not shown here yet."
         await be_at_home(site, anna)
         root = anna.write(type="post", text="first", channel="garden")
         await site.receive(anna)
@@ -520,7 +524,7 @@ def test_pages_report_indexing_progress(
         await site.receive_unfolded(anna)
         for path in paths[:-1]:
             page = await site.get(path)
-            assert told in page.text, path
+            assert notice in page.text, path
             assert 'data-watch="web.folding">' in page.text, path
         assert "3 of 11 messages are indexed." in page.text
         # The latest message is shown nevertheless.

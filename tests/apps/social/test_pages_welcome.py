@@ -20,9 +20,9 @@ Visit = Callable[[Any], None]
 
 async def tip_of(site: Any) -> str | None:
     await site.receive()
-    found: list[str] = re.findall(r'name="tip" value="(\w+)', (await site.get("/")).text)
-    assert len(found) <= 1
-    return found[0] if found else None
+    tips: list[str] = re.findall(r'name="tip" value="(\w+)', (await site.get("/")).text)
+    assert len(tips) <= 1
+    return tips[0] if tips else None
 
 
 def test_two_short_screens(visit: Visit) -> None:

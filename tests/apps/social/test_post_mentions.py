@@ -46,7 +46,7 @@ def test_who_is_known(play: Play, anna: Any, bert: Any, carl: Any) -> None:
         root = anna.write(type="post", text="root")
         await village.receive(*anna.messages)
         reply = await said(village, "@Anna", root=root)
-        assert [each["link"] for each in reply["mentions"]] == [anna.id], "in the thread"
+        assert [mention["link"] for mention in reply["mentions"]] == [anna.id], "in the thread"
         bert.write(**encode_follow(anna.id))
         await name_person(village, bert, "Bert")
         look = await village.call("social.post", {"text": "@Anna @Carl", "dryRun": True})
@@ -76,7 +76,7 @@ def test_the_author_resolves_an_ambiguous_name(play: Play, anna: Any, bert: Any)
         assert look["content"] == {"type": "post", "text": "hi @Anna"}
         (person,) = look["people"]
         assert (person["id"], person["isOpen"]) == (None, True)
-        assert {each["id"] for each in person["candidates"]} == {anna.id, bert.id}
+        assert {candidate["id"] for candidate in person["candidates"]} == {anna.id, bert.id}
         assert await village.own_count() == before
         chosen = await said(village, "hi @Anna", people={"Anna": bert.id})
         assert chosen["text"] == f"hi [@Anna]({bert.id})"
@@ -104,12 +104,12 @@ def test_a_choice_that_makes_no_sense_is_refused(people: Any, play: Play) -> Non
 def test_a_reply_names_the_answered_author(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         root = anna.write(type="post", text="root")
-        one = anna.write(type="post", text="one", root=root, branch=root)
-        anna.write(type="post", text="two", root=root, branch=one)
+        first = anna.write(type="post", text="one", root=root, branch=root)
+        anna.write(type="post", text="two", root=root, branch=first)
         await village.receive(*anna.messages)
-        assert "reply" not in await said(village, "a", root=root, branch=[one])
-        post = await said(village, "b", root=root, answers=one)
-        assert post["reply"] == {one: anna.id}
-        assert post["branch"][0] == one
+        assert "reply" not in await said(village, "a", root=root, branch=[first])
+        post = await said(village, "b", root=root, answers=first)
+        assert post["reply"] == {first: anna.id}
+        assert post["branch"][0] == first
 
     play(scene)

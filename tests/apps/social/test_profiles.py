@@ -90,27 +90,27 @@ def test_faces_of_a_page_take_few_queries(
     for other in others:
         about(other, other, name="x", image=BLOB)
     viewer.receive(*others)
-    asked: list[str] = []
+    statements: list[str] = []
     read = type(viewer.store.views).read
     monkeypatch.setattr(
         type(viewer.store.views),
         "read",
-        lambda self, sql, b=(): asked.append(sql) or read(self, sql, b),
+        lambda self, sql, b=(): statements.append(sql) or read(self, sql, b),
     )
-    found = faces(viewer.store, viewer.id, [other.id for other in others])
-    assert {face.name for face in found.values()} == {"x"}
-    assert len(asked) == 5  # the network, names, pictures, look-alikes, former names
+    by_feed = faces(viewer.store, viewer.id, [other.id for other in others])
+    assert {face.name for face in by_feed.values()} == {"x"}
+    assert len(statements) == 5  # the network, names, pictures, look-alikes, former names
     about(anna, anna, name="anna")
     anna.write(type="about", about=others[0].id, name={"remove": True})
     others[1].write(type="about", about=others[1].id, name={"remove": True})
     about(anna, others[1], name="one")
     viewer.receive(anna, others[1])
-    asked.clear()
-    found = faces(viewer.store, viewer.id, [anna.id, others[0].id, others[1].id])
-    assert [face.name for face in found.values()] == ["anna", "x", "one"]
-    assert found[others[1].id].namers == (anna.id,)
+    statements.clear()
+    by_feed = faces(viewer.store, viewer.id, [anna.id, others[0].id, others[1].id])
+    assert [face.name for face in by_feed.values()] == ["anna", "x", "one"]
+    assert by_feed[others[1].id].namers == (anna.id,)
     # Other people's claims are queried only where needed: for one name and one picture.
-    assert len(asked) == 7
+    assert len(statements) == 7
 
 
 def test_names_are_cleaned_to_one_line(viewer: Any, anna: Any) -> None:
@@ -226,10 +226,10 @@ def test_people_i_follow_are_paged_the_last_followed_first(viewer: Any, anna: An
     viewer.relate("unfollow", others[2])
     viewer.relate("follow", others[2])
     first = people(viewer.store, viewer.id, limit=3)
-    assert [each.feed for each in first.people] == [others[n].id for n in (2, 4, 3)]
+    assert [person.feed for person in first.people] == [others[n].id for n in (2, 4, 3)]
     assert first.people[0].relation == Relation("follows", "none")
     rest = people(viewer.store, viewer.id, before=first.older_before, limit=3)
-    assert [each.feed for each in rest.people] == [others[1].id, others[0].id]
+    assert [person.feed for person in rest.people] == [others[1].id, others[0].id]
     assert rest.people[0].relation == Relation("follows", "follows")
     assert rest.people[0].face.name == "Zoe"
     assert rest.older_before is None
@@ -275,52 +275,52 @@ def test_pages_of_people_hold_everybody_once_despite_new_contacts(
     friends = crew[:3]
 
     def speak(count: int) -> set[Any]:
-        named = set()
+        involved = set()
         for _ in range(count):
             source = rng.choice([viewer.me, *friends])
-            target = rng.choice([one for one in [viewer.me, *crew] if one is not source])
+            target = rng.choice([person for person in [viewer.me, *crew] if person is not source])
             encode = rng.choice([encode_follow, encode_follow, encode_unfollow, encode_block])
             source.write(**encode(target.id))
-            named |= {source.id, target.id}
+            involved |= {source.id, target.id}
         viewer.receive(viewer.me, *friends, one_by_one=True)
-        return named
+        return involved
 
     viewer.relate("follow", *friends)
     speak(30)
-    whole = [each.feed for each in people(viewer.store, viewer.id, kind).people]
+    whole = [person.feed for person in people(viewer.store, viewer.id, kind).people]
     assert sorted(whole) == sorted(_expected(viewer, kind))
     seen: list[Any] = []
-    named: set[Any] = set()
+    changed: set[Any] = set()
     before = None
     while True:
         page = people(viewer.store, viewer.id, kind, before=before, limit=2)
-        seen += [each.feed for each in page.people]
+        seen += [person.feed for person in page.people]
         before = page.older_before
         if before is None:
             break
         if seed % 2:
-            named |= speak(1)
+            changed |= speak(1)
     assert len(seen) == len(set(seen))
-    if kind == "nearby" and viewer.id in named:
+    if kind == "nearby" and viewer.id in changed:
         return  # whoever is followed or left meanwhile changes who introduces whom
-    assert [feed for feed in seen if feed not in named] == [f for f in whole if f not in named]
+    assert [feed for feed in seen if feed not in changed] == [f for f in whole if f not in changed]
 
 
 def _expected(viewer: Any, kind: str) -> set[Any]:
     """Return who belongs on all pages, from the whole graph."""
-    edges = {(each.source, each.target): each.value for each in viewer.store.contacts()}
-    mine = {
+    edges = {(contact.source, contact.target): contact.value for contact in viewer.store.contacts()}
+    followed = {
         target for (source, target), value in edges.items() if source == viewer.id and value == 1
     }
     blocked = {t for (s, t), value in edges.items() if s == viewer.id and value == -1}
     if kind == "follows":
-        return mine
+        return followed
     if kind == "blocked":
         return blocked
     if kind == "followers":
         return {s for (s, t), value in edges.items() if t == viewer.id and value == 1}
-    near = {t for (s, t), value in edges.items() if s in mine and value == 1}
-    return near - mine - blocked - {viewer.id}
+    near = {t for (s, t), value in edges.items() if s in followed and value == 1}
+    return near - followed - blocked - {viewer.id}
 
 
 @pytest.mark.parametrize(
@@ -364,8 +364,8 @@ def test_reactions_are_counted_by_expression_without_blocked_and_withdrawn(
     like(fickle, 0)
     viewer.receive(anna, bert, carl, viewer.me, liar, fickle)
     viewer.relate("block", liar)
-    found = reactions(viewer.store, viewer.id, [root])
-    assert found == {
+    by_message = reactions(viewer.store, viewer.id, [root])
+    assert by_message == {
         root: (
             Reaction("", 2, tuple(sorted([anna.id, bert.id])), is_mine=False),
             Reaction("\U0001f33f", 2, (viewer.id, carl.id), is_mine=True),

@@ -27,14 +27,14 @@ def test_every_way_in_refuses_and_says_why(
     content = {"type": "post", **members}
 
     async def scene(village: Any) -> None:
-        for method, asked, reason_here in (
+        for method, request, reason_here in (
             ("publish", content, reason),
             ("lichen.publishMany", [content], reason),
             ("social.post", members, acting_reason),
             ("social.post", {**members, "dryRun": True}, acting_reason),
         ):
             with pytest.raises(ApiError) as caught:
-                await village.call(method, asked)
+                await village.call(method, request)
             assert caught.value.slug == "invalid", method
             assert caught.value.message == f"Content 1 cannot be published: {reason_here}.", method
         assert await village.own_count() == 0

@@ -134,9 +134,9 @@ def test_order_depends_on_the_messages_alone(
     shuffled = thread[:]
     rng.shuffle(shuffled)
     assert sort_thread(shuffled) == ordered
-    place = {item.key: number for number, item in enumerate(ordered)}
-    assert len(place) == len(thread)
-    assert all(place[link] < place[item.key] for item in thread for link in item.links)
+    position = {item.key: number for number, item in enumerate(ordered)}
+    assert len(position) == len(thread)
+    assert all(position[link] < position[item.key] for item in thread for link in item.links)
 
 
 def claims(**values: str | None) -> list[Claim]:

@@ -49,14 +49,14 @@ def asked(viewer: Any, text: str, **options: Any) -> SearchResult:
 
 
 def found(viewer: Any, text: str, **options: Any) -> list[MsgId]:
-    return [one.entry.key for one in asked(viewer, text, **options).answer.found]
+    return [hit.entry.key for hit in asked(viewer, text, **options).answer.found]
 
 
 def pages(viewer: Any, text: str, limit: int) -> Iterator[list[MsgId]]:
     after = ""
     while True:
         answer = asked(viewer, text, after=after, limit=limit).answer
-        yield [one.entry.key for one in answer.found]
+        yield [hit.entry.key for hit in answer.found]
         if answer.after is None:
             return
         after = answer.after
@@ -360,7 +360,7 @@ def test_what_blocked_people_wrote_is_left_out(viewer: Any, anna: Any, bert: Any
     viewer.receive(anna, bert)
     viewer.relate("block", bert)
     answer = asked(viewer, "stone").answer
-    assert [one.entry.key for one in answer.found] == [key]
+    assert [hit.entry.key for hit in answer.found] == [key]
     assert answer.count == 1
     viewer.relate("unfollow", bert)
     assert len(found(viewer, "stone")) == 2

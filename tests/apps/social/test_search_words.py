@@ -72,11 +72,11 @@ def test_a_text_is_not_found_by(text: str, asked: str) -> None:
     assert not is_found(text, asked)
 
 
-def is_found(text: str, asked: str) -> bool:
+def is_found(text: str, query: str) -> bool:
     db = apsw.Connection(":memory:")
     db.execute(SearchView.schema)
     db.execute("INSERT INTO search(rowid, said) VALUES(1, ?)", (indexed_text({"text": text}),))
-    match = f'"{term_of(asked, is_beginning=False).text}"'
+    match = f'"{term_of(query, is_beginning=False).text}"'
     return bool(db.execute("SELECT 1 FROM search WHERE search MATCH ?", (match,)).fetchall())
 
 
@@ -142,11 +142,11 @@ def test_marks_are_those_of_the_words_as_written() -> None:
 
 @given(st.text(max_size=400), st.lists(st.text(min_size=1, max_size=6), max_size=4))
 def test_marks_are_in_the_text_and_in_order(text: str, asked: list[str]) -> None:
-    said = [term_of(one, is_beginning=False) for one in asked]
-    excerpt = excerpt_of(text, said)
+    terms = [term_of(word, is_beginning=False) for word in asked]
+    excerpt = excerpt_of(text, terms)
     assert "".join(piece for piece, _ in excerpt.pieces) == excerpt.text
-    ends = [place for mark in excerpt.marks for place in mark]
+    ends = [offset for mark in excerpt.marks for offset in mark]
     assert ends == sorted(ends)
-    assert all(0 <= place <= len(excerpt.text) for place in ends)
+    assert all(0 <= offset <= len(excerpt.text) for offset in ends)
     assert all(first < last for first, last in excerpt.marks)
     assert "\n" not in excerpt.text

@@ -153,18 +153,18 @@ def test_what_blocked_people_wrote_is_left_out(play: Play, anna: Any, bert: Any)
 def test_reply_continues_the_heads_of_the_thread(play: Play, anna: Any, bert: Any) -> None:
     async def scene(village: Any) -> None:
         root = anna.write(type="post", text="root")
-        one = bert.write(type="post", text="one", root=root, branch=root)
-        two = anna.write(type="post", text="two", root=root, branch=root)
+        first = bert.write(type="post", text="one", root=root, branch=root)
+        second = anna.write(type="post", text="two", root=root, branch=root)
         await village.receive(*anna.messages, *bert.messages)
-        answer = await village.call("social.post", {"text": "three", "root": one})
+        answer = await village.call("social.post", {"text": "three", "root": first})
         content = answer["message"]["value"]["content"]
         assert content == {
             "type": "post",
             "text": "three",
             "root": root,
-            "branch": sorted([one, two]),
+            "branch": sorted([first, second]),
         }
-        again = await village.call("social.post", {"text": "four", "root": two})
+        again = await village.call("social.post", {"text": "four", "root": second})
         assert again["message"]["value"]["content"]["branch"] == answer["message"]["key"]
 
     play(scene)
@@ -263,12 +263,12 @@ def test_people_are_found_by_the_name_that_counts(play: Play, anna: Any, bert: A
         bert.write(type="about", about=bert.id, name="anna")
         bert.write(type="about", about=anna.id, name="annoying")
         await village.receive(*anna.messages, *bert.messages)
-        found = await village.call("social.byName", "ANNA")
-        assert {item["id"] for item in found} == {anna.id, bert.id}
+        people = await village.call("social.byName", "ANNA")
+        assert {item["id"] for item in people} == {anna.id, bert.id}
         assert await village.call("social.byName", "annoying") == []
         await village.call("social.setName", {"id": anna.id, "name": "anna"})
-        found = await village.call("social.byName", "anna")
-        assert found == [{"id": anna.id, "name": "anna"}]
+        people = await village.call("social.byName", "anna")
+        assert people == [{"id": anna.id, "name": "anna"}]
 
     play(scene)
 
@@ -348,17 +348,17 @@ def test_profile_is_one_message_of_what_changes(play: Play, anna: Any) -> None:
 def test_side_thread_begins_at_the_reply(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         root = anna.write(type="post", text="root")
-        one = anna.write(type="post", text="one", root=root, branch=root)
-        anna.write(type="post", text="two", root=root, branch=one)
+        first = anna.write(type="post", text="one", root=root, branch=root)
+        anna.write(type="post", text="two", root=root, branch=first)
         await village.receive(*anna.messages)
-        aside = await village.call("social.post", {"text": "x", "root": one, "fork": True})
+        aside = await village.call("social.post", {"text": "x", "root": first, "fork": True})
         assert content_of(aside) == {
-            "type": "post", "text": "x", "root": one, "branch": one, "fork": root,
+            "type": "post", "text": "x", "root": first, "branch": first, "fork": root,
         }  # fmt: skip
         plain = await village.call("social.post", {"text": "x", "root": root, "fork": True})
         assert "fork" not in content_of(plain)
-        chosen = await village.call("social.post", {"text": "y", "root": root, "branch": [one]})
-        assert content_of(chosen)["branch"] == one
+        chosen = await village.call("social.post", {"text": "y", "root": root, "branch": [first]})
+        assert content_of(chosen)["branch"] == first
 
     play(scene)
 
@@ -400,7 +400,7 @@ def test_people_are_listed_page_by_page(play: Play, anna: Any, bert: Any, carl: 
             }
         ]
         rest = await village.call("social.people", {"limit": 1, "before": first["before"]})
-        assert ([each["id"] for each in rest["people"]], rest["before"]) == ([bert.id], None)
+        assert ([person["id"] for person in rest["people"]], rest["before"]) == ([bert.id], None)
         (near,) = (await village.call("social.people", {"kind": "nearby"}))["people"]
         assert (near["id"], near["introducedBy"]) == (carl.id, [anna.id])
         for wrong in ({"kind": "all"}, {"limit": 0}, {"limit": True}, {"before": "x"}):

@@ -42,8 +42,8 @@ REFUSED = [
 
 def test_wrong_calls_name_the_member_and_publish_nothing(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        for method, members, named in REFUSED:
-            with pytest.raises(ApiError, match=named):
+        for method, members, reason in REFUSED:
+            with pytest.raises(ApiError, match=reason):
                 await site.call(method, members)
         assert site.own_messages() == []
 
@@ -72,10 +72,10 @@ def test_a_lone_surrogate_in_a_post_reaches_the_caller_and_the_json_output(
         anna.write(type="post", text=text)
         await site.call("social.follow", anna.id)
         await site.receive(anna)
-        home, found = await Home().call(site), await Search("heron").call(site)
+        home, search = await Home().call(site), await Search("heron").call(site)
         assert json.loads(json_line(home))["threads"][0]["root"]["value"]["content"]["text"] == text
         assert (
-            json.loads(json_line(found))["found"][0]["message"]["value"]["content"]["text"] == text
+            json.loads(json_line(search))["found"][0]["message"]["value"]["content"]["text"] == text
         )
 
     visit(scene)
@@ -101,11 +101,11 @@ def test_odd_values_of_a_stranger_fit_the_results(odd: Any, visit: Any, writer: 
         streams: list[StreamRequest[Any]] = [Thread(post), History(post), ListArticles()]
         streams += [ListBookmarks(), PreviewList(anna.id)]
         client = OfflineClient(site.service)
-        results = [await each.call(client) for each in calls]
+        results = [await request.call(client) for request in calls]
         for stream in streams:
             items = [item async for item in stream.stream(client)]
             assert items, stream
             results += items
-        assert all(json.loads(json_line(each)) for each in results)
+        assert all(json.loads(json_line(response)) for response in results)
 
     visit(scene)

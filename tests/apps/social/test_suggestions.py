@@ -16,7 +16,7 @@ Visit = Callable[[Any], None]
 async def offered(site: Any, typed: str, present: str = "") -> list[str]:
     answer = await site.post("/suggest", {"typed": typed, "present": present})
     assert answer.headers["cache-control"] == "no-store"
-    return [each["text"] for each in answer.json()]
+    return [suggestion["text"] for suggestion in answer.json()]
 
 
 def test_names_become_emoji() -> None:
@@ -55,8 +55,8 @@ def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> Non
         anders = f"[@Anders]({stranger.id})"
         assert await offered(site, "@an") == [anna, anders]
         assert await offered(site, "@", f"x {segment_of(stranger.id)}") == [anders, anna]
-        found = (await site.post("/suggest", {"typed": "@an"})).json()
-        assert [each["plain"] for each in found] == ["@Anna Lee", ""]
+        suggestions = (await site.post("/suggest", {"typed": "@an"})).json()
+        assert [suggestion["plain"] for suggestion in suggestions] == ["@Anna Lee", ""]
         assert await offered(site, "@LEE") == [anna]
         (text,) = await offered(site, "@eve")
         assert [(link.href, link.label) for link in links_in(text)] == [
@@ -82,8 +82,8 @@ def test_the_last_word_of_a_search_may_be_unfinished(visit: Visit, writer: Any) 
         await site.receive(anna)
         for typed in ("gar", "#gar"):
             page = (await site.post("/search", {"q": typed})).text
-            for shown in ("<mark>gar", "<h2>People</h2>", "<h2>Channels</h2>"):
-                assert shown in page
+            for markup in ("<mark>gar", "<h2>People</h2>", "<h2>Channels</h2>"):
+                assert markup in page
         for typed in ("", "g", "gar ", "my OR", "my -gar", '"my gar', "is:reply", "it's", "gar*"):
             page = html.unescape((await site.post("/search", {"q": typed})).text)
             assert f'name="q" value="{typed.strip()}"' in page

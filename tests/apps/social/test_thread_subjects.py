@@ -13,9 +13,9 @@ Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 
 
 def text_in(page: str, tag: str) -> str:
-    found = re.search(rf"<{tag}\b[^>]*>(.*?)</{tag}>", page, re.DOTALL)
-    assert found is not None
-    return unescape(found[1]).replace("\u2068", "").replace("\u2069", "")
+    match = re.search(rf"<{tag}\b[^>]*>(.*?)</{tag}>", page, re.DOTALL)
+    assert match is not None
+    return unescape(match[1]).replace("\u2068", "").replace("\u2069", "")
 
 
 async def thread_page(site: Any, root: str) -> str:
@@ -28,15 +28,15 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
     async def scene(site: Any) -> None:
         anna = writer(1)
         bert = writer(2)
-        named = anna.write(type="about", about=anna.id, name="Anna")
+        about = anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="<b>Bert")
-        short = f"{named[:8]}…"
+        short = f"{about[:8]}…"
         contents: dict[str, dict[str, Any]] = {
             "Anna followed <b>Bert": {"type": "contact", "contact": bert.id, "following": True},
             "Anna blocked <b>Bert": {"type": "contact", "contact": bert.id, "blocking": True},
             "Anna stopped following or blocking <b>Bert": {"type": "contact", "contact": bert.id},
             "Anna changed their profile": {"type": "about", "about": anna.id, "description": "Hi"},
-            f"Anna reacted to {short}": {"type": "vote", "vote": {"link": named, "value": 1}},
+            f"Anna reacted to {short}": {"type": "vote", "vote": {"link": about, "value": 1}},
             "Anna subscribed to #rye": {"type": "channel", "channel": "rye", "subscribed": True},
             "Anna announced the public server a.example": {
                 "type": "pub",
@@ -47,11 +47,11 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
             "Best flour?": {"type": "poll", "title": "Best flour?"},
             "A message of the type “chess_invite”": {"type": "chess_invite"},
         }
-        roots = {said: anna.write(content) for said, content in contents.items()}
+        roots = {subject: anna.write(content) for subject, content in contents.items()}
         await site.receive(anna, bert)
-        for said, root in {**roots, "Anna chose the name Anna": named}.items():
+        for subject, root in {**roots, "Anna chose the name Anna": about}.items():
             page = await thread_page(site, root)
-            assert (text_in(page, "h1"), text_in(page, "blockquote")) == (said, said)
+            assert (text_in(page, "h1"), text_in(page, "blockquote")) == (subject, subject)
             assert "<b>Bert" not in page
 
     visit(scene)
@@ -99,11 +99,11 @@ def test_a_malformed_root_is_shown_by_its_type(visit: Visit, writer: Any) -> Non
             for value in (None, [1], {"link": 1, "host": []}, {"link": "@<i>"}, "@<i>")
         ]
         await site.receive(anna)
-        with capture_logs() as told:
+        with capture_logs() as logs:
             for root in roots:
                 page = await thread_page(site, root)
                 assert text_in(page, "h1")
                 assert "<i>" not in page
-        assert not told
+        assert not logs
 
     visit(scene)

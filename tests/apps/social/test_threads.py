@@ -31,8 +31,8 @@ def shown(page: Any) -> list[Any]:
 
 def test_thread_is_in_causal_order_with_gaps(viewer: Any, anna: Any, bert: Any) -> None:
     root = post(anna, "# Three *swift* boxes\nmore")
-    one = post(bert, "one", root=root, branch=root)
-    post(anna, "two", root=root, branch=[one, NOWHERE])
+    first = post(bert, "one", root=root, branch=root)
+    post(anna, "two", root=root, branch=[first, NOWHERE])
     viewer.receive(bert, anna)
     page = open_thread(viewer.store, viewer.id, root)
     assert page.root.key == root
@@ -49,8 +49,8 @@ def test_replies_of_blocked_feeds_are_counted_where_they_stand(
     viewer: Any, anna: Any, bert: Any, carl: Any
 ) -> None:
     root = post(anna, "root")
-    one = post(anna, "one", root=root, branch=root)
-    spite = post(bert, "spite", root=root, branch=one)
+    first = post(anna, "one", root=root, branch=root)
+    spite = post(bert, "spite", root=root, branch=first)
     more = post(carl, "spam", root=root, branch=[spite, NOWHERE])
     last = post(anna, "two", root=root, branch=more)
     post(bert, "again", root=root, branch=last)

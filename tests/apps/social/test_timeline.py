@@ -84,13 +84,13 @@ def test_a_blocked_feed_neither_starts_nor_bumps_nor_shows(
     viewer.relate("follow", anna, carl)
     viewer.relate("block", bert)
     hidden = post(bert, "spite")
-    shown = post(anna, "shown")
+    visible = post(anna, "shown")
     reply(carl, hidden)
-    reply(bert, shown, "spite")
-    last = reply(carl, shown, "kind")
+    reply(bert, visible, "spite")
+    last = reply(carl, visible, "kind")
     viewer.receive(anna, bert, carl)
     (card,) = home_page(viewer.store, viewer.id).cards
-    assert card.thread == shown
+    assert card.thread == visible
     assert [entry.key for entry in card.replies] == [last]
     assert (card.reply_count, card.hidden_count) == (1, 1)
     assert count_fresh(viewer.store, viewer.id, 0) == 1
@@ -127,12 +127,12 @@ def test_card_shows_the_last_two_replies_in_reading_order(
 ) -> None:
     viewer.relate("follow", anna)
     root = post(anna)
-    one = reply(bert, root, "one")
-    two = carl.write(type="post", text="two", root=root, branch=one)
-    three = anna.write(type="post", text="three", root=root, branch=two)
+    first = reply(bert, root, "one")
+    second = carl.write(type="post", text="two", root=root, branch=first)
+    three = anna.write(type="post", text="three", root=root, branch=second)
     viewer.receive(anna, carl, bert)  # received in the wrong order
     (card,) = home_page(viewer.store, viewer.id).cards
-    assert [entry.key for entry in card.replies] == [two, three]
+    assert [entry.key for entry in card.replies] == [second, three]
 
 
 def test_repliers_are_named_newest_first_and_at_most_three(viewer: Any, anna: Any) -> None:
@@ -150,16 +150,16 @@ def test_repliers_are_named_newest_first_and_at_most_three(viewer: Any, anna: An
 def test_unread_counts_others_posts_after_the_mark(viewer: Any, anna: Any, bert: Any) -> None:
     viewer.relate("follow", anna)
     root = post(anna)
-    one = reply(bert, root)
+    first = reply(bert, root)
     viewer.receive(anna, bert)
     (card,) = home_page(viewer.store, viewer.id).cards
     assert (card.unread_count, card.read_to_no) == (2, 0)
-    viewer.store.local.read_marks.mark_read(root, viewer.number(one))
+    viewer.store.local.read_marks.mark_read(root, viewer.number(first))
     reply(bert, root)
     reply(viewer.me, root)
     viewer.receive(bert, viewer.me)
     (card,) = home_page(viewer.store, viewer.id).cards
-    assert (card.unread_count, card.read_to_no) == (1, viewer.number(one))
+    assert (card.unread_count, card.read_to_no) == (1, viewer.number(first))
     assert card.thread_no == viewer.store.log.last_no
 
 
@@ -282,14 +282,14 @@ def test_fresh_threads_are_counted_once_and_not_endlessly(viewer: Any, anna: Any
 
 def test_channel_has_named_and_tagged_posts(viewer: Any, anna: Any, bert: Any, carl: Any) -> None:
     viewer.relate("block", carl)
-    named = post(anna, "a", channel="Gar Den")
+    in_channel = post(anna, "a", channel="Gar Den")
     other = post(anna, "b")
     tagged = reply(bert, other, "c", mentions=[{"link": "#garden"}])
     post(carl, "spite", channel="garden")
-    reply(carl, named, "spite", channel="garden")
+    reply(carl, in_channel, "spite", channel="garden")
     viewer.receive(anna, bert, carl)
     page = channel_page(viewer.store, viewer.id, "#Garden")
-    assert threads_on(page) == [other, named]
+    assert threads_on(page) == [other, in_channel]
     assert page.cards[0].newest_no == viewer.number(tagged)
     assert page.cards[0].reason == Reason("channel", ())
     assert channel_page(viewer.store, viewer.id, "#").cards == ()

@@ -40,8 +40,8 @@ def typed_in(page: str) -> list[str]:
 
 
 def texts_kept(site: Any) -> list[str]:
-    kept = site.service.store.local.drafts.all().values()
-    return [draft.text for draft in kept if "Clay" in draft.text]
+    drafts = site.service.store.local.drafts.all().values()
+    return [draft.text for draft in drafts if "Clay" in draft.text]
 
 
 def test_the_peer_signs_by_itself_what_was_not_undone(
@@ -163,14 +163,14 @@ def test_bad_input_is_refused_before_the_wait(
     async def scene(site: Any) -> None:
         monkeypatch.setattr(holds, "PENDING_MAX", 1)
         await hold(site)
-        for text, warning, told in (
+        for text, warning, notice in (
             ("x" * 500_000, "", "characters too long"),
             ("x" * 7750, "w" * 200, "characters too long"),
             ("x", "w" * 201, "at most 200 characters"),
             ("x", "", "Too many posts are waiting."),
         ):
             page = (await site.post("/write?hold", FORM | {"text": text, "warning": warning})).text
-            assert told in page
+            assert notice in page
             assert typed_in(page) == [text, warning]
         for seconds in ("", "-1", "301", "1.5", "9" * 5000):
             assert (await site.post("/settings/writing", {"seconds": seconds})).status_code == 400

@@ -82,9 +82,9 @@ def folded(view: View, rows: list[FoldRow], slices: Callable[[], int]) -> list[A
         count = slices()
         view.fold(db, wanted[:count])
         wanted = wanted[count:]
-    found = db.execute(f"SELECT * FROM {view.name} ORDER BY 1, 2, 3").fetchall()
+    stored = db.execute(f"SELECT * FROM {view.name} ORDER BY 1, 2, 3").fetchall()
     db.close()
-    return found
+    return stored
 
 
 @given(logs(), st.integers(0, 2**32))
@@ -122,8 +122,8 @@ def test_a_name_can_be_taken_back() -> None:
 
 def test_a_message_is_in_its_root_thread_and_in_the_one_it_forks_from() -> None:
     content = {"type": "post", "root": KEYS[1], "fork": KEYS[0], "branch": KEYS[1]}
-    found = folded(ThreadsView(), [row(4, content)], lambda: 1)
-    assert found == sorted([(MARKS[0], 4, FIRST, 2, 1), (MARKS[1], 4, FIRST, 1, 1)])
+    stored = folded(ThreadsView(), [row(4, content)], lambda: 1)
+    assert stored == sorted([(MARKS[0], 4, FIRST, 2, 1), (MARKS[1], 4, FIRST, 1, 1)])
 
 
 def test_a_post_without_a_place_begins_its_own_thread() -> None:
@@ -133,8 +133,8 @@ def test_a_post_without_a_place_begins_its_own_thread() -> None:
 
 def test_root_and_fork_of_one_name_are_one_place() -> None:
     content = {"type": "chess_move", "root": KEYS[0], "fork": KEYS[0]}
-    found = folded(ThreadsView(), [row(4, content)], lambda: 1)
-    assert found == [(MARKS[0], 4, FIRST, 1, 0)]
+    stored = folded(ThreadsView(), [row(4, content)], lambda: 1)
+    assert stored == [(MARKS[0], 4, FIRST, 1, 0)]
 
 
 def test_votes_are_in_no_thread() -> None:
@@ -155,6 +155,6 @@ def test_latest_vote_counts_also_when_it_takes_the_like_back() -> None:
 def test_post_is_in_its_channel_and_in_those_of_its_tags_but_not_in_endless_ones() -> None:
     tags = [{"link": f"#t{number:03}"} for number in range(300)]
     content = {"type": "post", "channel": "Gar den", "mentions": tags, "root": KEYS[0]}
-    found = folded(ChannelsView(), [row(1, content)], lambda: 1)
-    assert len(found) == 20
-    assert found[0] == ("garden", 1, MARKS[0], FIRST)
+    stored = folded(ChannelsView(), [row(1, content)], lambda: 1)
+    assert len(stored) == 20
+    assert stored[0] == ("garden", 1, MARKS[0], FIRST)

@@ -74,9 +74,9 @@ def test_somebody_who_is_even_settles_with_a_leaver(street: Street, lane: str) -
     account = split(bea, [cy], "20 EUR", lane)
     dan.call(Leave(lane))
     until(lambda: bea.call(accounts.GetStatement(account)).gaps)
-    shown = text_of(bea.get(account_path(account)))
-    assert "Your balance: 0 EUR Pay Dan 10 EUR" in shown
-    assert "So you also get 10 EUR." in shown
+    text = text_of(bea.get(account_path(account)))
+    assert "Your balance: 0 EUR Pay Dan 10 EUR" in text
+    assert "So you also get 10 EUR." in text
     for debtor, creditor in ((cy, bea), (bea, dan)):
         creditor.call(accounts.ConfirmEntry(debtor.call(accounts.Repay(account)).id))
     assert not any(ana.call(accounts.GetStatement(account)).account.balances.values())
@@ -116,8 +116,8 @@ def test_an_entry_that_is_merely_unanswered_warns_nobody(street: Street, lane: s
     assert "Bea has not answered an entry" in re.sub("[\u2068\u2069]", "", text_of(page))
     assert 'class="notice warn"' not in page.text
     printed = cy.run("market", "account", "show", account).stderr
-    for shown in (text_of(page), printed):
-        assert "differ" not in shown
+    for text in (text_of(page), printed):
+        assert "differ" not in text
 
 
 def test_an_account_for_hours_begins_with_the_next_step(street: Street, lane: str) -> None:
@@ -130,10 +130,10 @@ def test_an_account_for_hours_begins_with_the_next_step(street: Street, lane: st
         assert 'id="new-entry" data-part hidden' in peer.get(path).text
 
     bea.call(accounts.AgreeToAccount(account, "10 h"))
-    shown = text_of(bea.get(path))
-    assert "proposes" not in shown
-    assert "can only be asked for a share of a bill" in shown
-    assert shown.index("I got help or a thing") < shown.index("Split a bill")
+    text = text_of(bea.get(path))
+    assert "proposes" not in text
+    assert "can only be asked for a share of a bill" in text
+    assert text.index("I got help or a thing") < text.index("Split a bill")
 
 
 def test_a_circle_shows_accounts_only_if_it_has_one(street: Street, lane: str) -> None:

@@ -29,15 +29,15 @@ class Log:
         self.rows: list[FoldRow] = []
         self.account = self.say(ADA, content.encode_account("h", Decimal(10)))
 
-    def say(self, author: Any, said: Any, at_ms: float = 0) -> Any:
+    def say(self, author: Any, body: Any, at_ms: float = 0) -> Any:
         number = len(self.rows) + 1
-        key, said = msg_id_from_bytes(Random(number).randbytes(32)), {"recps": PEOPLE, **said}
-        self.rows.append(FoldRow(number, key, author, number, at_ms, 0, said, said["type"]))
+        key, body = msg_id_from_bytes(Random(number).randbytes(32)), {"recps": PEOPLE, **body}
+        self.rows.append(FoldRow(number, key, author, number, at_ms, 0, body, body["type"]))
         return key
 
     def claim(self, author: Any, at_ms: float = 0, **changes: Any) -> Any:
-        said = content.encode_entry(self.account, "h", ADA, BO, Decimal(2))
-        return self.say(author, said | changes, at_ms)
+        body = content.encode_entry(self.account, "h", ADA, BO, Decimal(2))
+        return self.say(author, body | changes, at_ms)
 
     def answer(self, author: Any, entry: Any, **changes: Any) -> None:
         self.say(author, content.encode_answer(self.account, "h", entry, confirms=True) | changes)
@@ -64,7 +64,7 @@ def trade(rng: Random) -> tuple[Log, dict[Any, Decimal]]:
     balances = dict.fromkeys(PEOPLE, Decimal(0))
     for _ in range(20):
         payer, payee = rng.sample(PEOPLE, 2)
-        author, asked = rng.sample([payer, payee], 2)
+        author, confirmer = rng.sample([payer, payee], 2)
         amount = Decimal(rng.choice(["0.001", "0.1", "7", "999999999"]))
         at_ms = rng.choice([-1, 0, 5, 1e300])
         corrects = rng.choice([None, log.rows[-1].key])
@@ -75,7 +75,7 @@ def trade(rng: Random) -> tuple[Log, dict[Any, Decimal]]:
         for feed, confirms in answers:
             log.answer(feed, entry, confirms=confirms, note=rng.choice("abc"))
         log.say(author, content.encode_limit(log.account, "h", rng.choice([None, amount])))
-        if (asked, True) in answers:
+        if (confirmer, True) in answers:
             balances[payer] -= amount
             balances[payee] += amount
     return log, balances
@@ -118,7 +118,7 @@ def test_a_wrong_entry_is_in_no_book_even_if_confirmed(changes: Any) -> None:
     good = log.claim(ADA)
     log.answer(BO, log.claim(ADA, **changes))
     account, entries = books_of(peer_with(log.rows))
-    assert [each.id for each in entries] == [good]
+    assert [entry.id for entry in entries] == [good]
     assert not any(account.balances.values())
 
 

@@ -40,7 +40,7 @@ def test_a_private_circle_shows_only_its_own_accounts_with_the_balance() -> None
         ada.call("moderation.mute", {"id": bo.id})
         assert "Your turn" in section(lane)
         ada.call("market.accounts.confirm", paid)
-        shown = section(lane)
+        section_text = section(lane)
         expected = (segment_of(account), "Mill &lt;Lane&gt;", "You are owed", "2 h")
-        assert all(text in shown for text in expected)
-        assert "Shed" not in shown
+        assert all(text in section_text for text in expected)
+        assert "Shed" not in section_text

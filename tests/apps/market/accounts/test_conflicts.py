@@ -55,9 +55,9 @@ class Member:
     async def _folded(self, *_views: str) -> None:
         """Return at once, since messages are folded on arrival."""
 
-    async def publish(self, said: Any, people: Any) -> FoldRow:
-        key, said = msg_id_from_bytes(self._rng.randbytes(32)), {**said, "recps": [*people]}
-        self.feed.append(FoldRow(0, key, self.id, len(self.feed) + 1, 0, 0, said, said["type"]))
+    async def publish(self, body: Any, people: Any) -> FoldRow:
+        key, body = msg_id_from_bytes(self._rng.randbytes(32)), {**body, "recps": [*people]}
+        self.feed.append(FoldRow(0, key, self.id, len(self.feed) + 1, 0, 0, body, body["type"]))
         AccountsView().fold(self._db, self.feed[-1:])
         return self.feed[-1]
 
@@ -80,7 +80,7 @@ class Pair:
         self.account: Any = None
 
     async def begin(self) -> None:
-        people = [each.id for each in self.both]
+        people = [member.id for member in self.both]
         limit = Decimal(20)
         self.account = (await self.ada.publish(content.encode_account("h", limit), people)).key
         await self.bo.publish(content.encode_limit(self.account, "h", limit), people)
@@ -102,11 +102,11 @@ class Pair:
 
     async def confirm_unchecked(self, who: Member, key: Any) -> None:
         """Confirm as earlier versions did."""
-        said = content.encode_answer(self.account, "h", key, True)
-        await who.publish(said, [each.id for each in self.both])
+        answer = content.encode_answer(self.account, "h", key, True)
+        await who.publish(answer, [member.id for member in self.both])
 
     def totals(self) -> set[Decimal]:
-        return {each.statement().account.balances[self.bo.id] for each in self.both}
+        return {member.statement().account.balances[self.bo.id] for member in self.both}
 
 
 async def follow_advice(who: Member, entry: Entry, advice: Any) -> None:
@@ -166,7 +166,7 @@ def test_a_payment_that_both_correct_ends_at_the_right_amount(part: int, seed: i
 
             await live_apart(pair, wish, {before, right})
             assert pair.totals() == {right}
-            assert all(each.forbids for each in pair.ada.statement().advice.values())
+            assert all(advice.forbids for advice in pair.ada.statement().advice.values())
 
     asyncio.run(scene(Pair(3 * seed + part)))
 
@@ -205,7 +205,9 @@ def test_a_withdrawal_frees_no_rival_but_a_new_entry_replaces_both(seed: int) ->
     async def scene(pair: Pair) -> None:
         await pair.begin()
         first = await pair.paid(5)
-        written = {await actions.correct(each.peer, first, Decimal(3)): each for each in pair.both}
+        written = {
+            await actions.correct(member.peer, first, Decimal(3)): member for member in pair.both
+        }
         (low, winner), (high, loser) = sorted(written.items())
         await actions.answer(winner.peer, low, False)
         pair.meet()
@@ -244,7 +246,7 @@ def test_a_confirmed_double_is_marked_until_the_offered_correction(kind: str) ->
         await pair.begin()
         if kind == "correction":
             first = await pair.paid(5)
-            keys = [await actions.correct(each.peer, first, Decimal(3)) for each in pair.both]
+            keys = [await actions.correct(member.peer, first, Decimal(3)) for member in pair.both]
         else:
             keys = [await pair.pay(e, deal=DEAL if kind == "deal" else None) for e in pair.both]
         pair.meet()
@@ -291,7 +293,7 @@ def test_equal_entries_that_follow_each_other_are_no_doubles() -> None:
 def test_a_busy_week_hides_no_duplicate_and_adds_no_work() -> None:
     async def scene(pair: Pair, others: int) -> int:
         await pair.begin()
-        people = [each.id for each in pair.both]
+        people = [member.id for member in pair.both]
         first, second = await pair.pay(pair.ada), await pair.pay(pair.bo)
         other = content.encode_entry(pair.account, "h", pair.ada.id, pair.bo.id, PRICE + 1)
         for _ in range(others):
@@ -301,7 +303,7 @@ def test_a_busy_week_hides_no_duplicate_and_adds_no_work() -> None:
         steps: list[None] = []
         pair.ada._db.set_progress_handler(lambda: bool(steps.append(None)), 1)
         advice = queries.advice_for(pair.ada.peer, entries)
-        assert {each.kind for each in advice.values()} == {conflicts.DOUBLE}
+        assert {entry.kind for entry in advice.values()} == {conflicts.DOUBLE}
         return len(steps)
 
     assert asyncio.run(scene(Pair(1), 2_000)) <= 1.1 * asyncio.run(scene(Pair(1), 1))

@@ -21,7 +21,7 @@ def test_somebody_who_cannot_read_answers_is_told_and_settles_only_once() -> Non
         ana.call(circles.Remove(lane, [ben.id]))
         paid = ask(ben, "pay", id=key, amount="2", person=ana.id)
         ana.call(circles.RemoveForGood(lane, [cy.id], anyway=True))
-        until(lambda: [each["kind"] for each in ask(ben, "statement", id=key)["gaps"]] == ["key"])
+        until(lambda: [gap["kind"] for gap in ask(ben, "statement", id=key)["gaps"]] == ["key"])
         ask(ana, "confirm", **paid)
         with refused("may already be confirmed"):
             ask(ben, "dispute", **paid)

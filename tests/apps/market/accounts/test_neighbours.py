@@ -122,7 +122,9 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
         await meet(ada, bo)
         await bo.do("confirm", paid)
         await meet(ada, bo)
-        written = {await each.do("correct", paid, amount="2"): each for each in (ada, bo)}
+        written = {
+            await neighbour.do("correct", paid, amount="2"): neighbour for neighbour in (ada, bo)
+        }
         (low, winner), (high, loser) = sorted(written.items())
         await meet(ada, bo)
         page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
@@ -175,19 +177,19 @@ def test_a_payment_that_both_entered_is_marked_and_undone_on_the_page(play: Play
 
 async def common_account(ada: Neighbour, *others: Neighbour) -> tuple[Any, Any]:
     group = await ada.service.groups.create()
-    await ada.service.groups.invite(group.id, [each.id for each in others])
+    await ada.service.groups.invite(group.id, [other.id for other in others])
     account = await ada.do("propose", group=group.id, limit="10 h", name="Shed")
-    for each in others:
-        await meet(ada, each)
-        await each.service.groups.accept(group.id)
-        await each.do("agree", account, limit="10")
+    for other in others:
+        await meet(ada, other)
+        await other.service.groups.accept(group.id)
+        await other.do("agree", account, limit="10")
     await meet(ada, *others)
     return group.id, account
 
 
 def test_balances_that_differ_because_of_a_block_have_a_warning(play: Play) -> None:
     async def gaps(who: Neighbour, account: str) -> Any:
-        return [tuple(each.values()) for each in (await who.ask("statement", account))["gaps"]]
+        return [tuple(gap.values()) for gap in (await who.ask("statement", account))["gaps"]]
 
     async def scene(site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
         _group, account = await common_account(ada, bo, cy)
@@ -293,7 +295,7 @@ def test_a_late_member_gets_the_same_balances(play: Play) -> None:
         assert await cy.ask("list") == []
         await cy.service.groups.accept(group.id)
         await cy.cannot("between you and", "dispute", paid)
-        (books,) = {json.dumps(await each.ask("list")) for each in (ada, bo, cy)}
+        (books,) = {json.dumps(await neighbour.ask("list")) for neighbour in (ada, bo, cy)}
         assert json.loads(books)[0]["balances"] == {ada.id: "30", bo.id: "-30", cy.id: "0"}
         assert "You are owed" in (await site.get(f"/market/accounts/{segment_of(account)}")).text
 
@@ -309,7 +311,7 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
         sent = await site.post("/market/accounts/new", form | {"limit": "10 €"})
         path = sent.headers["location"]
         await meet(ada, bo)
-        (account,) = [each["id"] for each in await bo.ask("list")]
+        (account,) = [listed["id"] for listed in await bo.ask("list")]
         await bo.do("agree", account, limit="20")
         charged = await bo.do("charge", account, amount="3", note="<b>Quinces")
         entry = f"/market/entries/{segment_of(charged)}"
@@ -326,7 +328,7 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
         assert all(text in unclear.text for text in ("Do you mean", 'value="1.125"'))
         for missing in ("/market/accounts/x", "/market/entries/x", f"{path}?after=x"):
             assert (await site.get(missing)).status_code == 404
-        assert all(isinstance(each, str) for each in site.own_messages())
+        assert all(isinstance(message, str) for message in site.own_messages())
 
     play(scene)
 
@@ -348,8 +350,8 @@ def test_commands_run_an_account_over_exported_files(tmp_path: Path) -> None:
     entry = lichen("bo", "market", "account", "charge", account, "1h 20m", "Hedge")
     transfer("bo", "ada")
     lichen("ada", "market", "account", "confirm", entry)
-    shown = lichen("ada", "market", "account", "show", account)
-    assert " ".join(shown.split()).endswith(" 1 h 20 min confirmed -1 h 20 min Hedge")
+    output = lichen("ada", "market", "account", "show", account)
+    assert " ".join(output.split()).endswith(" 1 h 20 min confirmed -1 h 20 min Hedge")
 
 
 class Lane:
@@ -363,8 +365,8 @@ class Lane:
         self.group = (await self.ada.service.groups.create(feeds=[bo.id, cy.id])).id
         self.id = self.last = await self.say(self.ada, type="circle", name="Mill <Lane>")
         await meet(self.ada, bo, cy)
-        for each in (bo, cy):
-            await each.service.groups.accept(self.group)
+        for neighbour in (bo, cy):
+            await neighbour.service.groups.accept(self.group)
         await self.say(bo, type="circle-member", circle=self.id, joined=True)
         await self.change(add=[bo.id])
         await meet(self.ada, bo, cy)
@@ -381,7 +383,7 @@ class Lane:
 
 async def state_of(who: Neighbour, account: str) -> Any:
     statement = await who.ask("statement", account)
-    return statement["account"]["limit"], [each["kind"] for each in statement["gaps"]]
+    return statement["account"]["limit"], [gap["kind"] for gap in statement["gaps"]]
 
 
 def test_only_members_of_a_circle_set_the_limit_and_trade(play: Play) -> None:
@@ -390,7 +392,7 @@ def test_only_members_of_a_circle_set_the_limit_and_trade(play: Play) -> None:
         account = await bo.do("propose", circle="mill <LANE>", limit="10 EUR")
         plain = await bo.do("propose", group=lane.group, limit="10 EUR")
         await meet(ada, bo, cy)
-        assert [each["id"] for each in await cy.ask("list")] == [plain]
+        assert [listed["id"] for listed in await cy.ask("list")] == [plain]
         await cy.cannot("Only members", "agree", account, limit="0")
         for key in (account, plain):
             await ada.do("agree", key, limit="8")
@@ -423,10 +425,10 @@ def test_a_removal_changes_no_balance_and_leaves_only_settling(play: Play) -> No
         await meet(bo, cy)
         await cy.do("confirm", paid)
         await meet(ada, bo, cy)
-        for each in (ada, bo, cy):
-            (listed,) = await each.ask("list")
+        for neighbour in (ada, bo, cy):
+            (listed,) = await neighbour.ask("list")
             assert listed["balances"] == {ada.id: "0", bo.id: "-4", cy.id: "4"}
-            assert await state_of(each, account) == ("9", ["outside"])
+            assert await state_of(neighbour, account) == ("9", ["outside"])
         page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
         assert "is not a member of the circle" in page
         await bo.cannot("Only members", "pay", account, amount="1", person=cy.id)
@@ -453,7 +455,7 @@ def test_an_account_waits_for_minutes_that_list_its_author(play: Play) -> None:
         unknown = await lane.say(cy, **opening, circle=account)
         malformed = await lane.say(cy, **opening, circle=[lane.id])
         await meet(ada, bo, cy)
-        assert [each["id"] for each in await bo.ask("list")] == [malformed]
+        assert [listed["id"] for listed in await bo.ask("list")] == [malformed]
         for key in (account, foreign, unknown):
             assert await state_of(bo, key) == (None, ["minutes"])
             await bo.cannot("minutes have not arrived", "agree", key, limit="5")

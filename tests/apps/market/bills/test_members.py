@@ -20,10 +20,10 @@ Street = list[RunningPeer]
 
 @pytest.fixture
 def street() -> Iterator[Street]:
-    with peers(3) as found:
-        for peer, name in zip(found, ("Ana", "Dan", "Cleo"), strict=True):
+    with peers(3) as neighbours:
+        for peer, name in zip(neighbours, ("Ana", "Dan", "Cleo"), strict=True):
             peer.call("social.introduce", name)
-        yield found
+        yield neighbours
 
 
 def lend(creditor: RunningPeer, debtor: RunningPeer, circle: str, amount: str) -> Any:
@@ -34,7 +34,7 @@ def lend(creditor: RunningPeer, debtor: RunningPeer, circle: str, amount: str) -
 
 
 def news(peer: RunningPeer) -> list[str]:
-    return [each.detail for each in peer.call(ListActivity(limit=100)).items]
+    return [entry.detail for entry in peer.call(ListActivity(limit=100)).items]
 
 
 def test_the_bill_of_somebody_who_has_left_says_so(street: Street) -> None:
@@ -102,7 +102,7 @@ def test_somebody_who_cannot_read_new_entries_has_to_write_them(street: Street) 
     for promise in ("I paid it back", "counts once it is confirmed", "Once it is confirmed"):
         assert promise not in page
     assert f'value="{cleo.id}"' not in dan.get(path).text
-    assert [each.kind for each in ana.call(accounts.GetStatement(account)).gaps] == ["outside"]
+    assert [gap.kind for gap in ana.call(accounts.GetStatement(account)).gaps] == ["outside"]
 
     dan.call(accounts.DisputeEntry(early))
     paid = cleo.call(accounts.Pay(account, "10", person=dan.id))
@@ -117,7 +117,7 @@ def test_only_those_who_could_settle_with_a_leaver_are_told(street: Street) -> N
     cleo.call(circles.Leave(lane))
     until(lambda: dan.call(accounts.GetStatement(account)).gaps)
     assert "{name} is no longer in the circle, and has an open balance" in news(dan)
-    assert not [each for each in news(ana) if "balance" in each or "account" in each]
+    assert not [detail for detail in news(ana) if "balance" in detail or "account" in detail]
     for peer in (ana, dan):
         listed = text_of(peer.get("/market/accounts"))
         assert "Check the balances" not in listed
@@ -126,7 +126,7 @@ def test_only_those_who_could_settle_with_a_leaver_are_told(street: Street) -> N
     assert "only if they still use Lichen" in form
     assert 'value="12.50 EUR"' in form
     assert cleo.call(accounts.ConfirmEntry(dan.call(accounts.Repay(account)).id))
-    assert not [each for each in news(dan) if "balance" in each]
+    assert not [detail for detail in news(dan) if "balance" in detail]
 
 
 def test_a_share_that_counts_although_it_was_withdrawn_says_so(street: Street) -> None:

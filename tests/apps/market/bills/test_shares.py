@@ -23,18 +23,18 @@ BILL = {"id": "dinner", "total": "86", "shares": 4}
 
 
 def row(sequence: int, author: Any = ANA, **changes: Any) -> FoldRow:
-    said = content.encode_entry(ACCOUNT, "EUR", BEA, ANA, Decimal("21.5"), bill={**BILL})
-    said |= {"recps": [ANA, BEA], **changes}
+    entry = content.encode_entry(ACCOUNT, "EUR", BEA, ANA, Decimal("21.5"), bill={**BILL})
+    entry |= {"recps": [ANA, BEA], **changes}
     key = msg_id_from_bytes(bytes([sequence]) * 32)
-    return FoldRow(sequence, key, author, sequence, 0, 0, said, content.ENTRY)
+    return FoldRow(sequence, key, author, sequence, 0, 0, entry, content.ENTRY)
 
 
 def folded(*rows: FoldRow) -> tuple[int, list[Any]]:
     """Return the number of entries, and the ids of those that are shares."""
     db = apsw.Connection(":memory:")
     db.execute(AccountsView.schema)
-    for each in rows:
-        AccountsView().fold(db, [each])
+    for fold_row in rows:
+        AccountsView().fold(db, [fold_row])
     shares = [key for (key,) in db.execute("SELECT entry FROM market_shares")]
     return db.execute("SELECT count(*) FROM market_entries").get, shares
 
@@ -44,10 +44,10 @@ def test_a_share_is_whole_cents_and_leaves_less_than_one_for_each(cents: int, co
     total = Decimal(cents) / 100
     share = divide(Amount(total, "EUR"), count)
     assert share * 100 == cents // count
-    said = content.encode_entry(
+    entry = content.encode_entry(
         ACCOUNT, "EUR", BEA, ANA, share, bill=content.encode_bill("x", total, count)
     )
-    assert content.parse_bill(said, int(share * 1000)) == ("x", cents * 10, count)
+    assert content.parse_bill(entry, int(share * 1000)) == ("x", cents * 10, count)
 
 
 @pytest.mark.parametrize(("unit", "share"), [("JPY", "33"), ("KWD", "33.333"), ("min", "33")])
@@ -57,17 +57,17 @@ def test_a_share_can_be_paid_in_its_unit(unit: str, share: str) -> None:
 
 def test_a_new_account_has_a_round_limit_for_many_bills() -> None:
     totals = ("4.5", "86", "100.01", "8600", str(VALUE_MAX))
-    limits = [proposed_limit(Decimal(each)) for each in totals]
+    limits = [proposed_limit(Decimal(total)) for total in totals]
     assert limits == [1000, 1000, 2000, 90_000, VALUE_MAX]
 
 
 @pytest.mark.parametrize(
     "changes",
     [
-        *({"bill": each} for each in (None, "x", [], 4, {})),
-        *({"bill": BILL | {"id": each}} for each in ("", 7, "a b", "x" * 65, "\ud800")),
-        *({"bill": BILL | {"total": each}} for each in (86, "0", "-86", "8.6", "860", "1e9", [])),
-        *({"bill": BILL | {"shares": each}} for each in (0, -4, 40, 4.5, "4", 10**30, None)),
+        *({"bill": bill} for bill in (None, "x", [], 4, {})),
+        *({"bill": BILL | {"id": bill_id}} for bill_id in ("", 7, "a b", "x" * 65, "\ud800")),
+        *({"bill": BILL | {"total": total}} for total in (86, "0", "-86", "8.6", "860", "1e9", [])),
+        *({"bill": BILL | {"shares": shares}} for shares in (0, -4, 40, 4.5, "4", 10**30, None)),
         {"bill": BILL | {"shares": True, "total": "21.5"}},
         {"amount": "21.51"},
         {"corrects": ACCOUNT},

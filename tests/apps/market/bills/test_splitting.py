@@ -31,10 +31,10 @@ HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
 
 
 def named_peers() -> Iterator[Street]:
-    with peers(3) as found:
-        for peer, name in zip(found, ("Ana", "Bea", "Cy"), strict=True):
+    with peers(3) as neighbours:
+        for peer, name in zip(neighbours, ("Ana", "Bea", "Cy"), strict=True):
             peer.call("social.introduce", name)
-        yield found
+        yield neighbours
 
 
 street = pytest.fixture(named_peers, scope="module", name="street")
@@ -56,11 +56,11 @@ def statement(peer: RunningPeer, account: Any) -> Any:
 
 
 def accounts_in(peer: RunningPeer, circle: str) -> list[Any]:
-    return [each for each in peer.call(accounts.ListAccounts()) if each.circle == circle]
+    return [account for account in peer.call(accounts.ListAccounts()) if account.circle == circle]
 
 
 def share_of(peer: RunningPeer, split: Any) -> Any:
-    return next(each.entry for each in split.shares if each.person == peer.id)
+    return next(share.entry for share in split.shares if share.person == peer.id)
 
 
 def chat_of(peer: RunningPeer, circle: str) -> str:
@@ -93,14 +93,16 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
 
     (account,) = accounts_in(bea, lane)
     news = [
-        each.detail for each in bea.call(ListActivity(unread=True)).items if "/market" in each.link
+        entry.detail
+        for entry in bea.call(ListActivity(unread=True)).items
+        if "/market" in entry.link
     ]
     assert news == ["{name} asks you to agree to your share of a bill"]
     for path in (home, chat_of(bea, lane), "/", "/activity"):
-        shown = text_of(bea.get(path))
-        assert f"{HOSTILE} Ana paid 86.50 EUR, split among 3" in shown, path
-        assert shown.count("Your share: 28.83 EUR") == 1, path
-        assert "anybody may owe up to 1,000 EUR" in shown, path
+        text = text_of(bea.get(path))
+        assert f"{HOSTILE} Ana paid 86.50 EUR, split among 3" in text, path
+        assert text.count("Your share: 28.83 EUR") == 1, path
+        assert "anybody may owe up to 1,000 EUR" in text, path
     card = bea.get("/activity")
     assert "You owe 28.83 EUR in this account" in text_of(submit(bea, card, "Agree"))
     before = written(bea)
@@ -108,9 +110,9 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
     assert written(bea) == before
     assert "Your share" not in text_of(bea.get("/"))
 
-    shown = text_of(bea.get(account_path(account.id)))
-    assert "1 has not confirmed" in shown
-    assert "No answer" not in shown
+    text = text_of(bea.get(account_path(account.id)))
+    assert "1 has not confirmed" in text
+    assert "No answer" not in text
     page = cy.get(re.findall(r'href="(/market/bills/[\w-]+)', cy.get(home).text)[0])
     submit(cy, page, "Dispute", note="I was away")
     assert "I was away" in text_of(ana.get(page.path))
@@ -120,9 +122,9 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
     assert not accounts_in(ana, lane)[0].has(cy.id)
 
     (link,) = re.findall(r'href="([^"]*\?repay=[\w-]+)', bea.get(page.path).text)
-    shown = text_of(submit(bea, bea.get(link), "Send"))
-    assert "Once it is confirmed, your balance is zero." in shown
-    assert "I paid it back" not in shown
+    text = text_of(submit(bea, bea.get(link), "Send"))
+    assert "Once it is confirmed, your balance is zero." in text
+    assert "I paid it back" not in text
     submit(ana, ana.get(account_path(account.id)), "Confirm")
     assert set(accounts_in(cy, lane)[0].balances.values()) == {0}
 
@@ -184,10 +186,10 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     taxi = ana.call(SplitBill("40 EUR", "Taxi", lane, people=[bea.id], limit="30"))
     before = written(ana)
     form = ana.get(f"{account_path(taxi.account)}/split")
-    asked = submit(ana, form, "Send", amount="45", note="Wine")
-    assert "Bea would owe more than the limit of 30 EUR, counting 20 EUR in your" in asked.text
+    question = submit(ana, form, "Send", amount="45", note="Wine")
+    assert "Bea would owe more than the limit of 30 EUR, counting 20 EUR in your" in question.text
     assert written(ana) == before
-    sent = text_of(submit(ana, asked, "Send the other shares"))
+    sent = text_of(submit(ana, question, "Send the other shares"))
     assert "1 has not confirmed · Not every share was sent" in sent
     assert "bears the rest 30 EUR" in sent
     with refused("No share can be entered"):
@@ -196,7 +198,7 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     (wine,) = statement(cy, taxi.account).waiting
     ana.call(accounts.DisputeEntry(share_of(bea, taxi)))
     again = ana.call(SplitBill("45", "Wine", lane, id=wine.bill.id))
-    assert ([each.person for each in again.shares], again.rest) == ([cy.id, bea.id], 15)
+    assert ([share.person for share in again.shares], again.rest) == ([cy.id, bea.id], 15)
     assert text_of(bea.get(chat_of(bea, lane))).count("Your share: 15 EUR") == 1
 
     before = written(cy)
@@ -207,17 +209,17 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     assert written(cy) == before
     cy.call(accounts.LeaveAccount(taxi.account))
     assert len(ana.call(SplitBill("2", "Tea", lane)).shares) == 1
-    named = ana.call(SplitBill("3", "Tea", lane, people=[bea.id, cy.id]))
-    assert named.left_out == {cy.id: "declined"}
+    with_names = ana.call(SplitBill("3", "Tea", lane, people=[bea.id, cy.id]))
+    assert with_names.left_out == {cy.id: "declined"}
 
 
 def test_two_accounts_that_were_opened_apart_are_followed_by_one(street: Street, lane: str) -> None:
     ana, bea, _cy = street
     with bea.offline():
-        opened = {each.call(SplitBill("9 EUR", "Bread", lane)).account for each in (ana, bea)}
+        opened = {payer.call(SplitBill("9 EUR", "Bread", lane)).account for payer in (ana, bea)}
     assert len(opened) == 2
     assert bea.call(SplitBill("9 EUR", "Bread", lane)).is_repeated
-    assert len({each.call(SplitBill("6", "Milk", lane)).account for each in street}) == 1
+    assert len({payer.call(SplitBill("6", "Milk", lane)).account for payer in street}) == 1
 
 
 def test_many_unanswered_proposals_do_not_hide_the_account(
@@ -238,10 +240,10 @@ def test_a_card_shows_what_agreeing_signs(street: Street, lane: str) -> None:
 
     def claim(payer: RunningPeer, amount: int, total: int, note: str) -> str:
         bill = content.encode_bill("lie", Decimal(total), 2)
-        said = content.encode_entry(
+        entry = content.encode_entry(
             account, "EUR", payer.id, ana.id, Decimal(amount), note=note, bill=bill
         )
-        return ana.publish({**said, "recps": [group]}).key
+        return ana.publish({**entry, "recps": [group]}).key
 
     card = claim(cy, 5, 10, "Tea")
     inflated = claim(bea, 500, 10, "Tea")
@@ -253,7 +255,7 @@ def test_a_card_shows_what_agreeing_signs(street: Street, lane: str) -> None:
     assert submit(bea, chat, "Agree").path == bill_path(own)
     assert "Agree" not in text_of(bea.get(chat.path))
     waiting = statement(bea, account).waiting
-    assert {each.id: each.bill for each in waiting} == {inflated: None, twice: None}
+    assert {entry.id: entry.bill for entry in waiting} == {inflated: None, twice: None}
     assert bea.get(bill_path(inflated)).status == 404
     assert bea.post(bill_path(inflated), {"act": "agree"}).status == 400
 
@@ -265,7 +267,7 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
     bill = json.loads(ana.run(*split, "--json").stdout)
     assert (bill["rest"], bill["isRepeated"]) == ("33.34", False)
     account = bill["account"]
-    (share,) = (each["entry"] for each in bill["shares"] if each["person"] == bea.id)
+    (share,) = (part["entry"] for part in bill["shares"] if part["person"] == bea.id)
     confirmed = bea.run("market", "account", "confirm", share, "--credit-limit", "1000")
     assert "You now owe 33.33 EUR in this account." in confirmed.stderr
     assert "Paint (100 EUR): 1 has not" in bea.run("market", "account", "show", account).stderr
@@ -285,13 +287,13 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
 
     fixed = ana.call(accounts.CorrectEntry(share, "30")).id
     bea.call(accounts.ConfirmEntry(fixed))
-    shown = text_of(cy.get(bill_path(share)))
-    assert "30 EUR instead of 33.33 EUR" in shown
-    assert "bears the rest 36.67 EUR" in shown
+    text = text_of(cy.get(bill_path(share)))
+    assert "30 EUR instead of 33.33 EUR" in text
+    assert "bears the rest 36.67 EUR" in text
     assert "Your share: 30 EUR corrected later" in text_of(bea.get(chat_of(bea, lane)))
     nodes = json.loads("".join(cy.call(ExportMarket("all"))))["@graph"]
-    (paint,) = (each for each in nodes if each.get("name") == "Paint")
-    assert {each["@id"] for each in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
+    (paint,) = (node for node in nodes if node.get("name") == "Paint")
+    assert {claim["@id"] for claim in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
 
 
 @pytest.mark.usefixtures("lane")  # names are shared only in a circle
@@ -325,13 +327,13 @@ def test_thirty_shares_take_as_many_queries_as_three(
         statements.clear()
         split = ana.call(SplitBill("86", f"Salt {len(among)}", account=account, people=among))
         assert "Your share" in text_of(bea.get(bill_path(split.shares[0].entry)))
-        return sum("market_entries" in each for each in statements), split
+        return sum("market_entries" in sql for sql in statements), split
 
     count(people[:1])
     few, _ = count(people[:2])
     many, split = count(people)
     assert many < few + 10  # background work may add some
-    assert [each.amount for each in split.shares] == [Decimal("2.86")] * 29
+    assert [share.amount for share in split.shares] == [Decimal("2.86")] * 29
     assert split.rest == Decimal("3.06")
     assert "29 have not confirmed" in text_of(bea.get(account_path(account)))
 
@@ -339,11 +341,11 @@ def test_thirty_shares_take_as_many_queries_as_three(
 def test_any_share_of_a_bill_stands_for_ones_own(street: Street, lane: str) -> None:
     ana, bea, cy = street
     split = ana.call(SplitBill("9 EUR", "Figs", lane, people=[bea.id, cy.id]))
-    (key,) = (each.key for each in cy.call(ListActivity()).items if each.text == "Figs")
+    (key,) = (entry.key for entry in cy.call(ListActivity()).items if entry.text == "Figs")
     assert key == share_of(bea, split)
 
     def states() -> dict[str, str]:
-        return {each.payer: each.state for each in statement(ana, split.account).entries}
+        return {entry.payer: entry.state for entry in statement(ana, split.account).entries}
 
     cy.call(accounts.DisputeEntry(key))
     assert states() == {bea.id: "claimed", cy.id: "disputed"}
@@ -366,15 +368,15 @@ def test_a_new_form_asks_before_it_sends_an_equal_bill(street: Street, lane: str
 
     first = send()
     before = written(ana)
-    asked = send()
-    assert "You split the same bill at" in asked.text
-    assert first.path in asked.text
+    question = send()
+    assert "You split the same bill at" in question.text
+    assert first.path in question.text
     assert written(ana) == before
     for once in ("first", "second"):
-        assert submit(ana, asked, "Send a second bill", once=once).status == 200
+        assert submit(ana, question, "Send a second bill", once=once).status == 200
     assert len(statement(ana, accounts_in(ana, lane)[0].id).entries) == 4
     cards = re.findall('class="bill-card.*?</a>', bea.get(chat_of(bea, lane)).text, re.DOTALL)
-    assert ["<time" in each for each in cards] == [True, True]
+    assert ["<time" in card for card in cards] == [True, True]
     assert "You split the same bill at" in send().text
 
 
@@ -401,9 +403,9 @@ def test_a_repayment_is_shown_as_one(new_street: Street) -> None:
     form = bea.get(re.findall(r'href="([^"]*\?repay=[\w-]+)', bea.get(bill).text)[0])
     assert "I paid it back Paid to" in text_of(form)
     assert "I paid it back</h2>" in submit(bea, form, "Send", amount="much").text
-    shown = text_of(submit(bea, form, "Send", amount="21.50"))
-    assert shown.count("Once all your entries are confirmed, your balance is zero.") == 2
-    assert "Bea paid this back to Ana" in shown
+    text = text_of(submit(bea, form, "Send", amount="21.50"))
+    assert text.count("Once all your entries are confirmed, your balance is zero.") == 2
+    assert "Bea paid this back to Ana" in text
     assert "You have entered 31.50 EUR as paid back" in text_of(bea.get(bill))
 
     assert "confirm that they paid you back 21.50 EUR" in text_of(ana.get("/activity"))
@@ -419,7 +421,7 @@ def test_a_repayment_is_shown_as_one(new_street: Street) -> None:
     rest = bea.run("market", "account", "repay", split.account)
     assert "Once all your entries are confirmed, your balance is zero." in rest.stderr
     rows = csv.DictReader("".join(ana.call(ExportMarket("entries"))).splitlines())
-    bills = {each["note"]: each["bill"].removeprefix("'") for each in rows}
+    bills = {row["note"]: row["bill"].removeprefix("'") for row in rows}
     assert bills == {"Dinner": split.id, "Paid back": ""}
 
 
@@ -445,9 +447,9 @@ def test_a_disputed_share_is_named_with_its_reason_and_a_way_on(street: Street, 
     page = ana.get(bill_path(share))
     account = text_of(ana.get(account_path(split.account)))
     printed = ana.run("market", "account", "show", split.account)
-    for shown in (text_of(page), account, " ".join(printed.stderr.split())):
-        assert progress in shown
-        assert "split a new bill with that person alone" in shown
+    for text in (text_of(page), account, " ".join(printed.stderr.split())):
+        assert progress in text
+        assert "split a new bill with that person alone" in text
     assert "Waiting for a second person" in account
     assert re.search("Received by +Given by", printed.stdout + printed.stderr)
 
@@ -467,7 +469,7 @@ def test_the_accounts_of_a_circle_are_told_apart(new_street: Street) -> None:
         assert "Mill Lane (h) You can join" in text_of(bea.get(path))
         assert "Your turn" not in text_of(cy.get(path))
     move: Any = ana.call("lichen.previewMove", {"private": True})
-    names = {each["name"] for each in move["tasks"] if each["kind"] == "account"}
+    names = {task["name"] for task in move["tasks"] if task["kind"] == "account"}
     assert names == {"Mill Lane (EUR)", "Mill Lane (h)"}
 
 
@@ -477,7 +479,7 @@ def test_a_bill_among_other_people_is_no_repeat(street: Street, lane: str) -> No
     first = json.loads(ana.run(*taxi).stdout)
     second = json.loads(ana.run(*taxi, cy.id, "--without-me").stdout)
     assert not second["isRepeated"]
-    assert [each.amount for each in statement(bea, first["account"]).waiting] == [15, 15]
+    assert [entry.amount for entry in statement(bea, first["account"]).waiting] == [15, 15]
     for people, is_without_owner in (([bea.id], False), ([cy.id, bea.id], True)):
         again = SplitBill("30", "Taxi", lane, people=people, without_owner=is_without_owner)
         assert ana.call(again).is_repeated
@@ -499,7 +501,7 @@ def test_a_bill_without_its_author_names_a_share_that_is_left_out(
 
     cy.call(accounts.AgreeToAccount(account, "100"))
     completed = ana.call(request)
-    assert [each.person for each in completed.shares] == [bea.id, cy.id]
+    assert [share.person for share in completed.shares] == [bea.id, cy.id]
     cy.call(accounts.ConfirmEntry(share_of(cy, completed)))
     assert "All shares are confirmed" in text_of(ana.get(bill_path(share)))
 
@@ -517,7 +519,7 @@ def test_a_bill_of_an_older_version_is_not_called_complete_on_a_guess(
     bea.call(accounts.ConfirmEntry(share, limit="100"))
     assert "1 has confirmed</h2>" in ana.get(bill_path(share)).text
     request = SplitBill("30", "Taxi", lane, people=[bea.id, cy.id], without_owner=True, id="old")
-    assert [each.person for each in ana.call(request).shares] == [bea.id, cy.id]
+    assert [share.person for share in ana.call(request).shares] == [bea.id, cy.id]
 
 
 def test_nobody_bears_the_rest_of_a_total_that_was_wrong(street: Street, lane: str) -> None:
@@ -532,8 +534,8 @@ def test_nobody_bears_the_rest_of_a_total_that_was_wrong(street: Street, lane: s
     for debtor in (bea, cy):
         correction = ana.call(accounts.CorrectEntry(share_of(debtor, split), "30")).id
         debtor.call(accounts.ConfirmEntry(correction))
-    shown = text_of(ana.get(page))
-    assert "bears the rest" not in shown
-    assert "The total of 900 EUR is as it was first entered." in shown
+    text = text_of(ana.get(page))
+    assert "bears the rest" not in text
+    assert "The total of 900 EUR is as it was first entered." in text
     assert "2 shares are corrected" in text_of(bea.get(chat_of(bea, lane)))
-    assert [each.amount for each in ana.call(request).shares] == [30, 30]
+    assert [share.amount for share in ana.call(request).shares] == [30, 30]

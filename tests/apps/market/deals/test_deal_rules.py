@@ -48,7 +48,7 @@ LENT = "g:agree g:handover t:receipt"
     ],
 )
 def test_states(said: str, state: str, turn: str) -> None:
-    steps = [Step(KEYS[n], each[2:], PEOPLE[each[0]], n) for n, each in enumerate(said.split())]
+    steps = [Step(KEYS[n], step[2:], PEOPLE[step[0]], n) for n, step in enumerate(said.split())]
     deal = settle(Step(DEAL, "accept", TAKER), LOAN, steps)
     assert deal.state == state
     assert "".join(letter for letter, feed in PEOPLE.items() if is_turn(deal, feed)) == turn
@@ -77,9 +77,9 @@ def test_one_wrong_term_voids_the_accept(wrong: dict[str, Any]) -> None:
 
 @given(st.data())
 def test_any_order_gives_the_same_rows(data: st.DataObject) -> None:
-    said = st.tuples(st.sampled_from([GIVER, TAKER]), st.sampled_from(ACTS[:5]))
+    acts = st.tuples(st.sampled_from([GIVER, TAKER]), st.sampled_from(ACTS[:5]))
     rows = [FoldRow(1, DEAL, TAKER, 1, 0, 0, encode_accept(LOAN), "market/accept")]
-    for n, (feed, act) in enumerate(data.draw(st.lists(said, max_size=10)), 2):
+    for n, (feed, act) in enumerate(data.draw(st.lists(acts, max_size=10)), 2):
         content = encode_step(act, DEAL, str(n), date(2031, 5, n))
         rows.append(FoldRow(n, KEYS[n], feed, n, -n, 0, content, f"market/{act}"))
     tables = []

@@ -48,8 +48,8 @@ async def asks(site: Any, who: Any, offer: str, **more: Any) -> Any:
 
 async def offers(site: Any, who: Any = None, **more: Any) -> Any:
     """Publish an offer as a neighbour or as the owner."""
-    said = {"type": "market/offer", "side": "have", "title": "Thing", "way": "give"}
-    content = {**said, "expires": 9e12, **more}
+    defaults = {"type": "market/offer", "side": "have", "title": "Thing", "way": "give"}
+    content = {**defaults, "expires": 9e12, **more}
     if who is None:
         return (await site.call("publish", content))["key"]
     key = who.write(content)
@@ -77,16 +77,16 @@ def test_recps_are_refused_only_in_a_public_deal(
 ) -> None:
     async def scene(site: Any) -> None:
         other = writer(1)
-        asked = {"offer": await offers(site, other), "public": is_public}
+        request = {"offer": await offers(site, other), "public": is_public}
         secret = {"text": "Key under the mat", "recps": [other.id]}
         if is_public:
             with pytest.raises(ApiError, match="takes no recps"):
-                await site.call("market.accept", asked | secret)
-            deal = await site.call("market.accept", asked)
+                await site.call("market.accept", request | secret)
+            deal = await site.call("market.accept", request)
             with pytest.raises(ApiError, match="takes no recps"):
                 await site.call("market.step", {**deal, "act": "cancel", **secret})
         else:
-            deal = await site.call("market.accept", asked | secret)
+            deal = await site.call("market.accept", request | secret)
             done = await site.call("market.step", {**deal, "act": "cancel", **secret})
             assert done["state"] == "cancelled"
         assert "under the mat" not in str(site.own_messages())
@@ -96,30 +96,30 @@ def test_recps_are_refused_only_in_a_public_deal(
 
 def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one, two, offer = writer(1), writer(2), await offers(site, way="lend")
-        first = await asks(site, one, offer, mode="lend", due="2020-01-31")
-        second = await asks(site, two, offer, mode="lend")
+        borrower, rival, offer = writer(1), writer(2), await offers(site, way="lend")
+        first = await asks(site, borrower, offer, mode="lend", due="2020-01-31")
+        second = await asks(site, rival, offer, mode="lend")
         assert await step(site, first, "agree") == await step(site, first, "agree") == "agreed"
         _offer, mark, sealed = site.own_messages()
         assert isinstance(sealed, str)
         assert set(mark) == {"type", "offer", "promise"}
         with pytest.raises(ApiError, match="already promised"):
             await step(site, second, "agree")
-        await says(site, one, "receipt", deal=first)
+        await says(site, borrower, "receipt", deal=first)
         assert "has received it" in (await site.get("/activity")).text
         assert await step(site, first, "handover") == "lent"
 
-        await site.call("publish", {"type": "contact", "contact": one.id, "blocking": True})
-        mine = (await site.get("/market/mine")).text
-        assert all(text in mine for text in ("<h2>Lent</h2>", "Overdue", "January 31, 2020"))
+        await site.call("publish", {"type": "contact", "contact": borrower.id, "blocking": True})
+        own_page = (await site.get("/market/mine")).text
+        assert all(text in own_page for text in ("<h2>Lent</h2>", "Overdue", "January 31, 2020"))
         (held,) = (await site.call("market.thing", {"offer": offer}))["holdings"]
-        assert (held["owner"], held["holder"]) == (site.own, one.id)
+        assert (held["owner"], held["holder"]) == (site.own, borrower.id)
         assert await step(site, first, "returned") == "done"
         assert await status(site, first) == "open"
         assert "Given back" in (await site.get(f"/market/things/{segment_of(offer)}")).text
 
         await step(site, second, "agree")
-        await says(site, two, "cancel", deal=second)
+        await says(site, rival, "cancel", deal=second)
         assert (await case_of(site, second)).is_waiting
         await site.post(deal_path(second), {"act": "release"}, follow_redirects=True)
         assert await status(site, second) == "open"
@@ -130,9 +130,9 @@ def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> N
 
 def test_a_stock_is_shared_out_also_after_its_expiry(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one, offer = writer(1), await offers(site, quantity=kilos("2"), expires=1e12)
+        taker, offer = writer(1), await offers(site, quantity=kilos("2"), expires=1e12)
         most, more, rest = [
-            await asks(site, one, offer, quantity=kilos(value)) for value in ("1.5", "1", "0.5")
+            await asks(site, taker, offer, quantity=kilos(value)) for value in ("1.5", "1", "0.5")
         ]
         await step(site, most, "agree")
         with pytest.raises(ApiError, match="more than"):
@@ -142,10 +142,10 @@ def test_a_stock_is_shared_out_also_after_its_expiry(visit: Visit, writer: Any) 
             await step(site, deal, "handover")
             assert await status(site, deal) == after
             assert not (await case_of(site, deal)).warning
-        await says(site, one, "receipt", deal=most)
+        await says(site, taker, "receipt", deal=most)
         thing = await site.call("market.thing", {"offer": offer})
-        owned = {each["owner"]: each["quantity"] for each in thing["holdings"]}
-        assert owned == {site.own: kilos("0.5"), one.id: kilos("1.5")}
+        owned = {holding["owner"]: holding["quantity"] for holding in thing["holdings"]}
+        assert owned == {site.own: kilos("0.5"), taker.id: kilos("1.5")}
 
     visit(scene)
 
@@ -171,15 +171,15 @@ def test_a_missing_mark_and_a_double_promise_are_noticed(visit: Visit, writer: A
 
 def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one = writer(1)
+        taker = writer(1)
         for offer in (
             await offers(site, writer(2)),
             await offers(site, way="lend"),
             await offers(site, side="need"),
             await offers(site, quantity=kilos("2")),
-            one.write(type="post", text="No offer"),
+            taker.write(type="post", text="No offer"),
         ):
-            deal = await asks(site, one, offer)
+            deal = await asks(site, taker, offer)
             assert (await site.post(deal_path(deal), {"act": "agree"})).status_code == 400
         assert "No deals here" in (await site.get("/market/mine")).text
         assert (await site.get("/market/deals/x")).status_code == 404
@@ -189,9 +189,9 @@ def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -
 
 def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one = writer(1)
+        seller = writer(1)
         price = {"value": "4", "unit": "EUR"}
-        offer = await offers(site, one, way="sell", quantity=kilos("2"), price=price)
+        offer = await offers(site, seller, way="sell", quantity=kilos("2"), price=price)
         path = f"/market/deals/new/{segment_of(offer)}"
         for name, typed, reason in (
             ("quantity", "-1", "more than zero"),
@@ -201,34 +201,34 @@ def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> N
             ("quantity", "1", "Name the price"),
             ("price", "1.500", "Do you mean"),
             ("due", "2020-01-01", "not in the past"),
-            (f"to-{segment_of(one.id)}", "on", "other people as witnesses"),
+            (f"to-{segment_of(seller.id)}", "on", "other people as witnesses"),
         ):
             page = (await site.post(path, {name: typed, "text": "At noon?"})).text
             assert reason in page
             assert "At noon?" in page
         with pytest.raises(ApiError, match="expired"):
-            await site.call("market.accept", {"offer": await offers(site, one, expires=1e12)})
+            await site.call("market.accept", {"offer": await offers(site, seller, expires=1e12)})
         assert not site.own_messages()
 
         form = {"quantity": "½ kg", "price": "1", "text": "🚲" * 500}
         form |= {f"to-{segment_of(writer(number).id)}": "on" for number in range(2, 7)}
-        place = (await site.post(path, form)).headers["location"]
-        assert "1 EUR" in (await site.get(place)).text
+        deal_path = (await site.post(path, form)).headers["location"]
+        assert "1 EUR" in (await site.get(deal_path)).text
         assert "already asked" in (await site.post(path, form)).text
-        assert (await site.get(path)).headers["location"] == place
+        assert (await site.get(path)).headers["location"] == deal_path
 
     visit(scene)
 
 
 def test_a_need_is_met_in_public(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one = writer(1)
-        need = await offers(site, one, side="need", way="help")
+        neighbour = writer(1)
+        need = await offers(site, neighbour, side="need", way="help")
         deal = (await site.call("market.accept", {"offer": need, "public": True}))["id"]
-        await says(site, one, "cancel", deal=deal)  # other readers could not know of it
-        one.add({"type": "market/agree", "deal": deal, "text": ["odd"]}, 1e300)
-        one.write(type="market/receipt", deal=deal)
-        await site.receive(one)
+        await says(site, neighbour, "cancel", deal=deal)  # other readers could not know of it
+        neighbour.add({"type": "market/agree", "deal": deal, "text": ["odd"]}, 1e300)
+        neighbour.write(type="market/receipt", deal=deal)
+        await site.receive(neighbour)
         assert await step(site, deal, "handover") == "done"
         assert site.own_messages()[-1] == {"type": "market/handover", "deal": deal}
         assert "Everybody can read this deal" in (await site.get(deal_path(deal))).text
@@ -285,9 +285,9 @@ def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
     deal = market("accept", offered[0], "--price", "1.5h", "--due", "17.5.2931")
     assert "2931-05-17 · Not agreed yet" in market("mine")
     market("pay", deal, code=6)
-    shown = market("deal", deal[:12], "Cancel", "--note", "Found mine")
-    assert "Price: 1.5 h" in shown
-    assert shown.endswith("I cancel this deal. Found mine")
+    output = market("deal", deal[:12], "Cancel", "--note", "Found mine")
+    assert "Price: 1.5 h" in output
+    assert output.endswith("I cancel this deal. Found mine")
     assert "Who has it" in market("history", offered[0])
 
 
@@ -316,19 +316,19 @@ def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> No
         await step(site, deal, "agree")
         own = await site.call("market.pay", {"id": deal})
         entry = {"account": account, "unit": "kg", "payer": taker.id, "payee": site.own}
-        theirs = await says(site, taker, "entry", amount="2", deal=deal, **entry)
-        if theirs < own["id"]:
-            assert (await site.call("market.pay", {"id": deal}))["id"] == theirs
+        their_entry = await says(site, taker, "entry", amount="2", deal=deal, **entry)
+        if their_entry < own["id"]:
+            assert (await site.call("market.pay", {"id": deal}))["id"] == their_entry
         else:
             with pytest.raises(ApiError, match="Only the other entry"):
-                await site.call("market.accounts.confirm", {"id": theirs})
+                await site.call("market.accounts.confirm", {"id": their_entry})
             await says(site, taker, "entry-answer", entry=own["id"], confirms=True, **entry)
         second = await says(site, taker, "entry", amount="2", deal=deal, **entry)
         with pytest.raises(ApiError, match="already in an account"):
             await site.call("market.accounts.confirm", {"id": second})
         payments = (await site.call("market.deal", {"id": deal}))["payments"]
-        paid = [each["id"] for each in payments if each["state"] == "confirmed"]
-        assert paid == [min(own["id"], theirs)]
+        paid = [payment["id"] for payment in payments if payment["state"] == "confirmed"]
+        assert paid == [min(own["id"], their_entry)]
         assert "confirmed meanwhile" in (await site.get(deal_path(deal))).text
 
     visit(scene)
@@ -356,11 +356,11 @@ def test_a_lender_extends_a_loan_and_ends_it_alone(visit: Visit, writer: Any) ->
         return await site.call("market.step", {"id": deal, "act": "extend", "due": due})
 
     async def scene(site: Any) -> None:
-        one, offer = writer(1), await offers(site, way="lend")
-        deal = await asks(site, one, offer, mode="lend", due="2020-01-31")
+        borrower, offer = writer(1), await offers(site, way="lend")
+        deal = await asks(site, borrower, offer, mode="lend", due="2020-01-31")
         await step(site, deal, "agree")
         await step(site, deal, "handover")
-        await says(site, one, "extend", deal=deal, due="2931-05-17")
+        await says(site, borrower, "extend", deal=deal, due="2931-05-17")
         case = await case_of(site, deal)
         assert (str(case.deal.due), case.urgency, case.is_new) == ("2020-01-31", "overdue", True)
         assert "I ask to keep it until May 17, 2931" in (await site.get(deal_path(deal))).text
@@ -385,29 +385,31 @@ def test_an_offer_shows_what_is_left(visit: Visit, writer: Any) -> None:
         return (await site.call("market.offer", {"id": offer}))["left"]
 
     async def scene(site: Any) -> None:
-        one, offer = writer(1), await offers(site, quantity=kilos("10"))
-        deal = await asks(site, one, offer, quantity=kilos("8"))
+        neighbour, offer = writer(1), await offers(site, quantity=kilos("10"))
+        deal = await asks(site, neighbour, offer, quantity=kilos("8"))
         await step(site, deal, "agree")
         await site.call("market.renew", {"id": offer})
         assert "2 kg left of 10 kg" in (await site.get("/market")).text
         assert 'value="2 kg"' in (await site.get(f"/market/offers/{segment_of(offer)}/edit")).text
-        await says(site, one, "cancel", deal=deal)
+        await says(site, neighbour, "cancel", deal=deal)
         assert (await case_of(site, deal)).acts == ["restock"]
         await step(site, deal, "restock")
         assert (await left(site, offer), (await case_of(site, deal)).acts) == (None, [])
 
-        theirs = await offers(site, one, quantity=kilos("10"), price={"value": "5", "unit": "EUR"})
-        for told, shown in (("11", None), ("-1", None), ("2", kilos("2"))):
-            state = {"offer": theirs, "state": "open", "expires": 9e12, "left": kilos(told)}
-            one.write(type="market/offer-state", **state)
-            await site.receive(one)
-            assert await left(site, theirs) == shown
-        form = (await site.get(f"/market/deals/new/{segment_of(theirs)}")).text
+        their_offer = await offers(
+            site, neighbour, quantity=kilos("10"), price={"value": "5", "unit": "EUR"}
+        )
+        for claimed, expected in (("11", None), ("-1", None), ("2", kilos("2"))):
+            state = {"offer": their_offer, "state": "open", "expires": 9e12, "left": kilos(claimed)}
+            neighbour.write(type="market/offer-state", **state)
+            await site.receive(neighbour)
+            assert await left(site, their_offer) == expected
+        form = (await site.get(f"/market/deals/new/{segment_of(their_offer)}")).text
         assert all(text in form for text in ('value="2 kg"', 'value="1 EUR"'))
         with pytest.raises(ApiError, match="more than the offer"):
-            await site.call("market.accept", {"offer": theirs, "quantity": "3", "price": "1"})
-        asked = await site.call("market.accept", {"offer": theirs, "price": "1"})
-        assert (await site.call("market.deal", asked))["deal"]["terms"]["quantity"] == kilos("2")
+            await site.call("market.accept", {"offer": their_offer, "quantity": "3", "price": "1"})
+        accepted = await site.call("market.accept", {"offer": their_offer, "price": "1"})
+        assert (await site.call("market.deal", accepted))["deal"]["terms"]["quantity"] == kilos("2")
 
     visit(scene)
 
@@ -444,12 +446,12 @@ def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> No
         peer = site.service.peer_for("market")
 
         async def requests() -> set[str]:
-            return {each.message for each in await news.items(peer, 0) if each.is_request}
+            return {entry.message for entry in await news.items(peer, 0) if entry.is_request}
 
         answer = await asks(site, bert, await offers(site))
-        theirs = await offers(site, anna)
-        await asks(site, eve, theirs)
-        witnessed = await asks(site, eve, theirs, giver=anna.id, witnesses=[site.own])
+        annas_offer = await offers(site, anna)
+        await asks(site, eve, annas_offer)
+        witnessed = await asks(site, eve, annas_offer, giver=anna.id, witnesses=[site.own])
         account = await says(site, eve, "account", unit="h", limit="5", name="Hours")
         assert await requests() == {witnessed, account}
         assert [e.path for e in await news.items(peer, 0) if not e.is_request] == [
@@ -459,7 +461,9 @@ def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> No
         assert (deal_path(answer) in page, deal_path(witnessed) in page) == (True, False)
         assert 'data-watch="market.waiting">1<' in page
         assert (await case_of(site, witnessed)).is_request
-        assert [each["isRequest"] for each in await site.call("market.accounts.list")] == [True]
+        assert [account["isRequest"] for account in await site.call("market.accounts.list")] == [
+            True
+        ]
 
         await site.call("market.accounts.leave", {"id": account})
         again = await says(site, eve, "account", unit="h", limit="5", name="Again")

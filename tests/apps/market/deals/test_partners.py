@@ -15,8 +15,8 @@ def step(peer: RunningPeer, deal: str, act: str) -> None:
 
 
 def state(peer: RunningPeer, deal: str) -> Any:
-    found: Any = peer.call("market.deal", {"id": deal})
-    return found["deal"]["state"]
+    response: Any = peer.call("market.deal", {"id": deal})
+    return response["deal"]["state"]
 
 
 def test_a_loan_syncs_until_it_is_returned(monkeypatch: Any) -> None:
@@ -24,16 +24,16 @@ def test_a_loan_syncs_until_it_is_returned(monkeypatch: Any) -> None:
     with peers(2) as (ana, ben):
         offer = {"type": "market/offer", "side": "have", "title": "Ladder", "way": "lend"}
         key = ana.publish({**offer, "expires": 9e12}).key
-        asked: Any = ben.call("market.accept", {"offer": key})
-        deal = asked["id"]
+        accepted: Any = ben.call("market.accept", {"offer": key})
+        deal = accepted["id"]
         market = ana._service.peer_for("market")
         ana.call("whoami")
         assert not partners_of(market, 0)
         step(ana, deal, "agree")
         step(ana, deal, "handover")
         step(ben, deal, "receipt")
-        for one, other in (ana, ben), (ben, ana):
-            one.call("social.unfollow", {"id": other.id})
+        for peer, other in (ana, ben), (ben, ana):
+            peer.call("social.unfollow", {"id": other.id})
         step(ben, deal, "return")
         until(lambda: state(ana, deal) == "returning")
         step(ana, deal, "returned")

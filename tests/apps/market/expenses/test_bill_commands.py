@@ -124,9 +124,9 @@ def test_the_short_id_of_a_list_works_in_other_commands(street: Friends, trip: s
         bill(bea, "edit", short, "--total", "33")
         bill(ana, "edit", short, "--total", "60", "--note", "Lunch")
     bill(cy, "dispute", short, "Not there")
-    shown = bill(bea, "show", short).stdout
+    output = bill(bea, "show", short).stdout
     for part in ("Lunch", "20.00 EUR · disputed", "Not there", "lost:", "33.00 EUR"):
-        assert part in shown
+        assert part in output
     bill(cy, "dispute", short, "--take-back")
     assert "--total" in bill(ana, "edit", short, "--amount", "70", code=2).stderr
     bill(bea, "remove", short, code=6)
@@ -155,8 +155,8 @@ def test_paying_asks_about_too_much_and_shows_the_rest(street: Friends, trip: st
     ana, bea, cy = street
     here = ("--circle", trip)
     key = result_of(ana, "create", "150", "EUR", "Beer", *here)["key"]
-    asked = bill(bea, "pay", "Ana", "5000 EUR", *here, answers="n", code=6)
-    assert "only 50.00 EUR is due" in asked.stderr
+    refused = bill(bea, "pay", "Ana", "5000 EUR", *here, answers="n", code=6)
+    assert "only 50.00 EUR is due" in refused.stderr
     paid = bill(bea, "pay", "Ana", "20", "eur", *here, answers="")
     assert paid.stdout.splitlines()[-1].startswith("You pay 30.00 EUR to Ana")
     bill(bea, "pay", "Ana", "1", "200", *here, code=2)
@@ -168,8 +168,8 @@ def test_paying_asks_about_too_much_and_shows_the_rest(street: Friends, trip: st
 
 
 def test_a_currency_after_a_bare_number_is_no_note(street: Friends, trip: str) -> None:
-    def entered(*words: str) -> tuple[str, str]:
-        draft = result_of(street[0], "create", *words, "--dry-run", "--circle", trip)
+    def entered(*args: str) -> tuple[str, str]:
+        draft = result_of(street[0], "create", *args, "--dry-run", "--circle", trip)
         return draft["unit"], draft["note"]
 
     bill(street[0], "create", "20", "€", "Tea", "--circle", trip)
@@ -185,8 +185,8 @@ def test_a_waiting_share_names_who_must_update(street: Friends) -> None:
         trip = found_circle(ana, bea, is_private=True)
     here = ("--circle", trip)
     with bea.offline():
-        shown = bill(ana, "create", "8 EUR", "Tea", "--paid-by", "Bea", *here).stdout
-        assert re.search(r"Ana .* waits for an update of Lichen by Bea", shown)
+        output = bill(ana, "create", "8 EUR", "Tea", "--paid-by", "Bea", *here).stdout
+        assert re.search(r"Ana .* waits for an update of Lichen by Bea", output)
         assert "until Bea updates" in bill(ana, "pay", "Bea", *here, code=6).stderr
 
 
@@ -265,10 +265,10 @@ def test_an_import_shows_asks_and_posts_once(street: Friends, trip: str, tmp_pat
     twice = ("--person", "Beatriz=Cy", "--person", "cy=Cy")
     assert "cannot both be" in bill(ana, *command, *twice, code=2).stderr
     assert "no column" in bill(ana, *command, "--person", "Dan=Bea", code=2).stderr
-    named = (*command, "--person", f"beatriz={bea.id}")
-    assert "+25.00 EUR" in bill(ana, *named, "--dry-run").stdout
-    assert "--yes" in bill(ana, *named, code=6).stderr
-    bill(ana, *named, answers="n", code=6)
+    with_person = (*command, "--person", f"beatriz={bea.id}")
+    assert "+25.00 EUR" in bill(ana, *with_person, "--dry-run").stdout
+    assert "--yes" in bill(ana, *with_person, code=6).stderr
+    bill(ana, *with_person, answers="n", code=6)
     assert written(ana) == before
 
     bill(ana, *command, answers="Dan\nCy\nBea\ny")
@@ -282,7 +282,7 @@ def test_an_import_shows_asks_and_posts_once(street: Friends, trip: str, tmp_pat
     ana.call(api.EditBill(str(dinner.key), "60"))
     ana.call(api.RemoveBill(str(repayment.key)))
     before = written(bea)
-    assert result_of(bea, *named)["counts"] == {"new": 0, "known": 3, "duplicate": 0}
+    assert result_of(bea, *with_person)["counts"] == {"new": 0, "known": 3, "duplicate": 0}
     assert written(bea) == before
 
 

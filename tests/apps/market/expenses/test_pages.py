@@ -103,8 +103,8 @@ def test_one_form_can_send_several_bills(street: Friends, trip: str) -> None:
     assert balances(cy, trip) == {ana.id: 35, bea.id: -25, cy.id: -10}
     assert balances(cy, trip, "JPY") == {ana.id: -3000, bea.id: 3800, cy.id: -800}
     overview = text_of(ana.get(expenses_path(trip)))
-    for shown in ("You get back 35.00 EUR", "You owe Bea 3,000 JPY", "Bea paid 3,800 JPY"):
-        assert shown in overview
+    for text in ("You get back 35.00 EUR", "You owe Bea 3,000 JPY", "Bea paid 3,800 JPY"):
+        assert text in overview
     chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(f"/circles/{segment_of(trip)}").text)[0]
     assert "Bea paid 3,800 JPY" in text_of(cy.get(chat))
 
@@ -120,13 +120,13 @@ def test_a_refused_form_keeps_what_was_typed(street: Friends, trip: str) -> None
     submit(ana, refused, "Save", **{field("amount", ana): "6"})
     assert [(bill.note, bill.change) for bill in bea.call(ListBills(trip))] == [("Dinner", -80)]
 
-    asked = submit(
+    question = submit(
         bea, bea.get(f"{expenses_path(trip)}/add"), "Save", amount="86", payer=segment_of(ana.id)
     )
-    assert "Show “Dinner”" in refusal_of(asked)
+    assert "Show “Dinner”" in refusal_of(question)
     assert len(bea.call(ListBills(trip))) == 1
     for _tap in range(2):
-        submit(bea, asked, "Save a second bill")
+        submit(bea, question, "Save a second bill")
     assert len(bea.call(ListBills(trip))) == 2
 
 
@@ -221,10 +221,10 @@ def test_an_equal_payment_asks_and_then_counts_once(street: Friends, trip: str) 
     ana, bea, _cy = street
     ana.call(PayBack(trip, payer=bea.id, amount="5 EUR"))
     form = bea.get(f"{expenses_path(trip)}/pay")
-    asked = submit(bea, form, "Save", amount="5", person=segment_of(ana.id))
-    assert "An equal payment is entered already" in refusal_of(asked)
+    question = submit(bea, form, "Save", amount="5", person=segment_of(ana.id))
+    assert "An equal payment is entered already" in refusal_of(question)
     for _tap in range(2):
-        submit(bea, asked, "Save a second payment")
+        submit(bea, question, "Save a second payment")
     assert balances(ana, trip) == {ana.id: -10, bea.id: 10}
 
 
@@ -232,12 +232,12 @@ def test_a_payment_of_more_than_is_due_asks_once(street: Friends, trip: str) -> 
     ana, bea, _cy = street
     ana.call(CreateBill(trip, "57.22 EUR", people=[bea.id]))
     form = bea.get(f"{expenses_path(trip)}/pay")
-    asked = submit(bea, form, "Save", amount="5722", person=segment_of(ana.id))
-    assert "Only 57.22 EUR is due" in refusal_of(asked)
-    asked = submit(bea, asked, "Save anyway", amount="60.22")
-    assert "Only 57.22 EUR is due" in refusal_of(asked)
+    question = submit(bea, form, "Save", amount="5722", person=segment_of(ana.id))
+    assert "Only 57.22 EUR is due" in refusal_of(question)
+    question = submit(bea, question, "Save anyway", amount="60.22")
+    assert "Only 57.22 EUR is due" in refusal_of(question)
     for _tap in range(2):
-        submit(bea, asked, "Save anyway")
+        submit(bea, question, "Save anyway")
     assert balances(ana, trip) == {ana.id: -3, bea.id: 3}
 
 

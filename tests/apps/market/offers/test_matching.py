@@ -50,7 +50,7 @@ def test_kind_area_and_date_decide(change: dict[str, Any], fits: bool) -> None:
 def test_a_shared_word_comes_before_a_shared_kind() -> None:
     saw = offer(title="Saw", kind="tools")
     ladder = offer(kind="tools")
-    assert [each.found for each in match([NEED], [saw, ladder], 100)] == [ladder, saw]
+    assert [pair.found for pair in match([NEED], [saw, ladder], 100)] == [ladder, saw]
 
 
 def tables(rows: list[FoldRow]) -> list[Any]:

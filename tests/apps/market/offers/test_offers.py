@@ -27,8 +27,8 @@ def content(title: str, **more: Any) -> dict[str, Any]:
 
 
 def fields_in(page: Any) -> dict[str, str]:
-    found = re.findall(r'<input(?! type="radio")[^>]* name="([^"]+)" value="([^"]*)"', page.text)
-    return {name: html.unescape(value) for name, value in found}
+    fields = re.findall(r'<input(?! type="radio")[^>]* name="([^"]+)" value="([^"]*)"', page.text)
+    return {name: html.unescape(value) for name, value in fields}
 
 
 async def listed(site: Any, query: str = "") -> list[str]:
@@ -120,8 +120,8 @@ def test_the_form_reports_errors_retains_the_picture_and_replaces(visit: Visit) 
         moved = await site.post("/market/add", fields_in(page) | {"price": "15 €"})
         form = await site.get(moved.headers["location"] + "/edit")
         moved = await site.post("/market/add", fields_in(form) | {"title": "Dark honey"})
-        shown = (await site.get(moved.headers["location"])).text
-        assert all(each in shown for each in ("Sale", "15 EUR", "0.5 kg", '<img src="/blob/'))
+        offer_page = (await site.get(moved.headers["location"])).text
+        assert all(text in offer_page for text in ("Sale", "15 EUR", "0.5 kg", '<img src="/blob/'))
         assert await listed(site) == ["Dark honey"]
         assert fields_in(await site.get("/market/add"))["area"] == "Hill"
 

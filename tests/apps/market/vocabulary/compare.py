@@ -34,9 +34,9 @@ def fits(graph: Graph, name: str, allowed: Any) -> bool:
     """Return whether a class, an individual or a datatype is in a domain or a range."""
     union = graph.value(allowed, OWL.unionOf)
     kinds = {*graph.transitive_objects(VF[name], RDFS.subClassOf), *graph[VF[name] : RDF.type]}
-    names = {each.split("#")[-1] for each in kinds}
+    names = {kind.split("#")[-1] for kind in kinds}
     names |= {"numericUnion"} if name == "decimal" else set()
-    return any(each.fragment in names for each in (graph.items(union) if union else [allowed]))
+    return any(member.fragment in names for member in (graph.items(union) if union else [allowed]))
 
 
 def differences(graph: Graph, uses: list[list[str]]) -> Iterator[str]:
@@ -53,14 +53,16 @@ def differences(graph: Graph, uses: list[list[str]]) -> Iterator[str]:
         for kind in {use[0] for use in uses}:
             if fits(graph, kind, graph.value(term, RDFS.domain)) and (kind, term) not in always:
                 yield f"{kind} lacks {term.fragment}"
-    for name in {each.fragment for each in graph.subjects(RDF.type, VF.Action)} ^ set(ACTIONS):
+    for name in {subject.fragment for subject in graph.subjects(RDF.type, VF.Action)} ^ set(
+        ACTIONS
+    ):
         yield f"only one side has the action {name}"
     for name, action in ACTIONS.items():
         for field, (term, codes) in EFFECTS.items():
-            ours = getattr(action, field)
-            theirs = graph.value(VF[name], VF[term])
-            if VF[codes.get(ours, ours) or "notApplicable"] != theirs:
-                yield f"{term} of {name} is {theirs}"
+            our_effect = getattr(action, field)
+            their_effect = graph.value(VF[name], VF[term])
+            if VF[codes.get(our_effect, our_effect) or "notApplicable"] != their_effect:
+                yield f"{term} of {name} is {their_effect}"
 
 
 if __name__ == "__main__":

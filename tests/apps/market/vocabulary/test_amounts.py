@@ -123,9 +123,9 @@ def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
     ],
 )
 def test_ambiguous_text_gives_a_question(language: str, text: str, question: str) -> None:
-    found = parse_amount(text, language)
-    assert isinstance(found, Ambiguous)
-    assert question in amounts.question_of(found, language)
+    parsed = parse_amount(text, language)
+    assert isinstance(parsed, Ambiguous)
+    assert question in amounts.question_of(parsed, language)
 
 
 @pytest.mark.parametrize(
@@ -142,9 +142,9 @@ def test_ambiguous_text_gives_a_question(language: str, text: str, question: str
 )
 def test_a_refusal_names_its_cause(texts: list[str], cause: str) -> None:
     for text in texts:
-        found = parse_amount(text, "en")
-        assert isinstance(found, Unreadable), text
-        assert cause in found.reason, text
+        parsed = parse_amount(text, "en")
+        assert isinstance(parsed, Unreadable), text
+        assert cause in parsed.reason, text
 
 
 @pytest.mark.parametrize("text", ["2 sq m", "2 gal", "3 Pfd.", "5 centímetros", "4'"])
@@ -186,8 +186,8 @@ def test_a_message_holds_a_plain_positive_decimal_and_a_unit() -> None:
 def test_amounts_are_shown_with_the_marks_of_the_language() -> None:
     assert amounts.format_amount(amount("-1234.5 EUR"), words_for("de")) == "-1.234,50 EUR"
     assert amounts.format_amount(amount("1000.000 one"), words_for("en")) == "1,000"
-    for minutes, told in {"20": "20 min", "-80": "-1 h 20 min", "600": "10 h"}.items():
-        assert amounts.format_amount(amount(f"{minutes} min"), words_for("en")) == told
+    for minutes, expected in {"20": "20 min", "-80": "-1 h 20 min", "600": "10 h"}.items():
+        assert amounts.format_amount(amount(f"{minutes} min"), words_for("en")) == expected
 
 
 @given(
@@ -198,34 +198,34 @@ def test_amounts_are_shown_with_the_marks_of_the_language() -> None:
 def test_an_amount_survives_fields_messages_and_tables(
     count: int, unit: str, language: str
 ) -> None:
-    one = amounts.amount_of(count, unit)
-    assert one.thousandths == count
-    assert amounts.read_amount(amounts.encode_amount(one)) == one
-    assert parse_amount(amounts.typed(one, language), language) == one
+    original = amounts.amount_of(count, unit)
+    assert original.thousandths == count
+    assert amounts.read_amount(amounts.encode_amount(original)) == original
+    assert parse_amount(amounts.typed(original, language), language) == original
 
 
 @given(st.text("0159.,:/' -½h€", max_size=9) | st.text(max_size=9))
 def test_whatever_is_accepted_fits_into_a_message(text: str) -> None:
-    found = parse_amount(text, "de")
-    if isinstance(found, Ambiguous):
-        assert amounts.question_of(found, "de")
-    elif isinstance(found, Amount):
-        assert amounts.read_amount(amounts.encode_amount(found)) == found
+    parsed = parse_amount(text, "de")
+    if isinstance(parsed, Ambiguous):
+        assert amounts.question_of(parsed, "de")
+    elif isinstance(parsed, Amount):
+        assert amounts.read_amount(amounts.encode_amount(parsed)) == parsed
 
 
 @pytest.mark.parametrize("language", ["en", "de"])
 @pytest.mark.parametrize("text", ["21.5 EUR", "1021.55 EUR", "21 EUR", "1.5 kg", "0.125 KWD"])
 def test_a_phrase_shows_an_amount_as_pages_do(text: str, language: str) -> None:
     words = words_for(language)
-    shown = words.translate(amounts.phrase_of(amount(text)))
-    assert shown == amounts.format_amount(amount(text), words)
+    translated = words.translate(amounts.phrase_of(amount(text)))
+    assert translated == amounts.format_amount(amount(text), words)
 
 
 @pytest.mark.parametrize("text", ["40+46", "40 + 46 EUR", "40€+46€", "€40 + €46", "2*43"])
 def test_a_sum_is_not_taken_for_a_unit(text: str) -> None:
-    for found in (parse_amount(text, "en", "EUR"), amounts.parse_price(text, "en")):
-        assert isinstance(found, Unreadable)
-        assert "Write the total" in found.reason
+    for parsed in (parse_amount(text, "en", "EUR"), amounts.parse_price(text, "en")):
+        assert isinstance(parsed, Unreadable)
+        assert "Write the total" in parsed.reason
 
 
 RECEIPTS = {

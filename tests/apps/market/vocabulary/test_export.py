@@ -61,7 +61,9 @@ async def trade(site: Any, other: Any, *, has_bills: bool = False) -> None:
         "have", TITLE, "lend", "tools", "\x9b", "North", image, None, PRICE, 10**12
     )
     need = offers.OfferTerms("need", "Weeding", "help")
-    offer, _ = await peer.publish([offers.encode_offer(each, 2 * 10**12) for each in (full, need)])
+    offer, _ = await peer.publish(
+        [offers.encode_offer(listing, 2 * 10**12) for listing in (full, need)]
+    )
     for mode in ("help", "lend", "give"):
         terms = DealTerms(offer.key, *pair, TITLE, mode, "salt", price=PRICE, due=date(2031, 5, 17))
         deal = theirs(encode_accept(terms))
@@ -84,18 +86,20 @@ async def trade(site: Any, other: Any, *, has_bills: bool = False) -> None:
 
 def terms_in(graph: Graph) -> list[str]:
     """Return each use of a property: class, property, kind of value, least and most values."""
-    found = set()
+    uses = set()
     for subject, term, value in graph:
         if term != RDF.type:
             kind = graph.value(subject, RDF.type)
-            counts = [len([*graph.objects(each, term)]) for each in graph.subjects(RDF.type, kind)]
+            counts = [
+                len([*graph.objects(instance, term)]) for instance in graph.subjects(RDF.type, kind)
+            ]
             if isinstance(value, Literal):
                 assert not value.ill_typed
                 target = value.datatype.fragment if value.datatype else "string"
             else:
                 target = graph.value(value, RDF.type) or value
-            found.add(f"{kind} {term} {target} {min(counts)} {max(counts)}".replace(VF, ""))
-    return sorted(found)
+            uses.add(f"{kind} {term} {target} {min(counts)} {max(counts)}".replace(VF, ""))
+    return sorted(uses)
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning:rdflib")
@@ -117,10 +121,12 @@ def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, wri
         member = ~VF.primaryAccountable / VF.contains / VF.primaryAccountable
         assert graph.value(circle, member) == URIRef(to_uri(site.own))
         events = graph.subjects(RDF.type, VF.EconomicEvent)
-        values = [graph.value(each, VF.resourceQuantity / VF.hasNumericalValue) for each in events]
+        values = [
+            graph.value(event, VF.resourceQuantity / VF.hasNumericalValue) for event in events
+        ]
         assert sorted(map(str, values)) == ["-1", "1", "1", "2.5", "3"]
         balance = ~VF.primaryAccountable / VF.accountingQuantity / VF.hasNumericalValue
-        balances = {each.value for each in graph.objects(URIRef(to_uri(site.own)), balance)}
+        balances = {literal.value for literal in graph.objects(URIRef(to_uri(site.own)), balance)}
         assert balances == {0, Decimal("-1.5")}
 
     visit(scene)
@@ -135,13 +141,13 @@ def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writ
         assert await rows("entries.csv") == []
         assert (await site.get("/market/export/market.jsonld")).json()["@graph"] == []
         await trade(site, writer(1))
-        entries = {each["my_change"]: each for each in await rows("entries.csv")}
+        entries = {row["my_change"]: row for row in await rows("entries.csv")}
         assert (entries["2.5"]["payer"], entries["2.5"]["note"]) == ("Neighbour", "'=1+1")
         assert (entries["-1"]["corrects"], entries[""]["state"]) == (
             entries["2.5"]["id"],
             "claimed",
         )
-        assert {each["state"] for each in await rows("deals.csv")} == {"asked", "lent", "done"}
+        assert {row["state"] for row in await rows("deals.csv")} == {"asked", "lent", "done"}
 
         calendar = await site.get("/market/export/due.ics")
         assert "no-store" in calendar.headers["cache-control"]
@@ -151,7 +157,7 @@ def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writ
         assert rf"SUMMARY:Due: =Ladder\; groß\, {'ü' * 60}\, from Neighbour to" in text
 
         client = OfflineClient(site.service)
-        assert [each async for each in client.source("market.export", {"what": "due"})] == [
+        assert [piece async for piece in client.source("market.export", {"what": "due"})] == [
             calendar.text
         ]
         for wrong in ({}, {"what": "entries", "account": "x"}, {"what": "due", "account": "x"}):
@@ -176,12 +182,12 @@ def test_a_terminal_gets_no_direction_characters(visit: Any, writer: Any, tmp_pa
     command = [sys.executable, "-m", "lichen", "market", "export", "entries"]
     with subprocess.Popen([*command, "--home", str(tmp_path / "site")], stdout=terminal):
         os.close(terminal)
-        shown = b""
+        output = b""
         with os.fdopen(screen, "rb", buffering=0) as lines, suppress(OSError):  # it has ended
             while piece := lines.read(4096):
-                shown += piece
-    assert rb"a\u202eb" in shown
-    assert "\u202e" not in shown.decode()
+                output += piece
+    assert rb"a\u202eb" in output
+    assert "\u202e" not in output.decode()
 
 
 def test_text_stays_text_and_numbers_stay_numbers() -> None:

@@ -68,14 +68,14 @@ def test_an_action_has_the_effects_of_the_vocabulary(action: str) -> None:
 
 
 def test_who_owns_and_holds_a_new_resource_and_where() -> None:
-    made = {}
+    new_resources = {}
     for action in ACTIONS:
         for names in (("new", ""), ("a", "new")):
-            found = apply(Event("e", action, "A", "B", kg(3), *names, to_location="shed"), STOCKS)
-            if isinstance(found, dict):
-                new = found["new"]
-                made[action] = f"{new.accountable} {new.custodian} {new.location}".strip()
-    assert made == {
+            outcome = apply(Event("e", action, "A", "B", kg(3), *names, to_location="shed"), STOCKS)
+            if isinstance(outcome, dict):
+                new = outcome["new"]
+                new_resources[action] = f"{new.accountable} {new.custodian} {new.location}".strip()
+    assert new_resources == {
         **dict.fromkeys(("produce", "transfer", "copy"), "B B shed"),
         **dict.fromkeys(("transferCustody", "move"), "A B shed"),
         **dict.fromkeys(("raise", "lower"), "B B"),
@@ -172,8 +172,8 @@ def drawn(rng: Random, actions: list[str]) -> list[Event]:
 def test_transfers_conserve_what_is_owned_and_what_is_there(rng: Random) -> None:
     books = reduce(drawn(rng, ["transfer", "transferCustody", "transferAllRights", "move"]))
     assert len(books.events) > len(RAISED)
-    assert sum(each.accounting for each in books.resources.values()) == 30
-    assert sum(each.onhand for each in books.resources.values()) == 30
+    assert sum(resource.accounting for resource in books.resources.values()) == 30
+    assert sum(resource.onhand for resource in books.resources.values()) == 30
 
 
 @settings(max_examples=30)
