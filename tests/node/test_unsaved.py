@@ -119,7 +119,7 @@ def test_a_secret_that_nobody_got_does_not_appear_later(visit: Any) -> None:
                 await links.add(bytes(32), "a link", "", 1)
         await asyncio.wrap_future(site.service.store.local.save_again())
         assert caught.value.hint == "Free up disk space, then try again."
-        assert (await site.call("lichen.tokens"), links.given) == ([], {})
+        assert (await site.call("lichen.tokens"), links.issued) == ([], {})
 
     visit(scene)
 

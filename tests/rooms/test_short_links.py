@@ -104,7 +104,7 @@ async def test_a_guest_cannot_change_the_feed_after_seeing_the_nonce(at: Any, pe
     async with peer("ana") as ana:
         invitation = await invite(at, ana)
         links = FriendLinks.of(ana)
-        key = links.given[invitation["id"]].short.id
+        key = links.issued[invitation["id"]].short.id
         await links.use(key, lab_feed_id(0), {"commitment": short_links.commitment_to("nonce")})
         with pytest.raises(ApiError, match="refused"):
             await links.use(key, lab_feed_id(1), {"nonce": "nonce"})
@@ -113,7 +113,7 @@ async def test_a_guest_cannot_change_the_feed_after_seeing_the_nonce(at: Any, pe
 async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) -> None:
     async with peer("ana") as ana, peer("ben") as ben:
         invitation, links = await invite(at, ana), FriendLinks.of(ana)
-        key = links.given[invitation["id"]].short.id
+        key = links.issued[invitation["id"]].short.id
 
         async def ask(number: int) -> None:
             feed = lab_feed_id(number)

@@ -12,7 +12,7 @@ from model import REMOVALS, Deed
 from phones import form_in, open_phone
 from state import PATIENCE_S, Refused, Street
 
-from lichen.features.recovery.progress import read_returned
+from lichen.features.recovery.progress import read_identity_status
 from lichen.features.recovery.words import words_of
 from lichen.node.runtime.service import Service
 
@@ -114,7 +114,7 @@ async def _check_newest(street: Street, person: Person, peer: Service) -> None:
 
 async def _awaits_first_call(street: Street, peer: Service) -> bool:
     """Return whether computers are on that the page asks to wait for, and none was heard from."""
-    unheard = (await read_returned(peer, decrypts=True)).unheard
+    unheard = (await read_identity_status(peer, decrypts=True)).unheard
     if not (unheard and unheard.has_duties):
         return False
     awaited = [e.computer for e in street.people.values() if e.feed in unheard.computers]

@@ -18,7 +18,13 @@ from lichen.gossip.limits import BLOB_FRAME_BYTES
 from lichen.node.attachments.files import attach_path
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.interface.app import Binary, Item, Method, answer, source
-from lichen.node.net.blob_quota import KINDS, QUOTA_BYTES_MAX, QUOTA_BYTES_MIN, quota_of, survey
+from lichen.node.net.blob_quota import (
+    KINDS,
+    QUOTA_BYTES_MAX,
+    QUOTA_BYTES_MIN,
+    classify_blobs,
+    quota_of,
+)
 from lichen.node.net.blobs import ADDED, PINNED
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
@@ -145,7 +151,7 @@ async def blob_quota(service: Service, request: api.BlobQuota) -> api.BlobUsage:
             )
         await service.blob_quota.change(request.quota)
     sizes: dict[str, list[int]] = {kind: [] for kind in KINDS}
-    for surveyed in await asyncio.to_thread(survey, service.context):
+    for surveyed in await asyncio.to_thread(classify_blobs, service.context):
         sizes[surveyed.kind].append(surveyed.held.size)
     return api.BlobUsage(
         quota=quota_of(service.context),

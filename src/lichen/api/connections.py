@@ -119,7 +119,7 @@ async def choose_proxy(service: Service, request: api.SetProxy) -> api.ProxyStat
         await set_proxy(service.context, request.address)
     route = service.route
     return api.ProxyState(
-        proxy=route.shown,
+        proxy=route.proxy_address,
         problem=None if route.proxy is None else await find_problem(route.proxy),
     )
 
@@ -255,7 +255,7 @@ async def set_pubs(service: Service, request: api.SetPubs) -> bool:
 async def tell_strangers(service: Service, request: api.TellStrangers) -> bool:
     """Change or read whether every peer learns of blobs and group members."""
     if request.on is not None:
-        service.candidates.set_strangers(request.on)
+        service.candidates.set_discloses_to_strangers(request.on)
     return service.candidates.discloses_to_strangers
 
 

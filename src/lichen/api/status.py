@@ -48,7 +48,7 @@ async def get_status(service: Service, _request: api.GetStatus) -> api.Status:
         paused=Pause.of(store.pause),
         publishing=PublishingState.of(publishing_of(service.context)),
         lan=lan_state(service),
-        proxy=service.route.shown,
+        proxy=service.route.proxy_address,
         views=[api.ViewRow(**asdict(view)) for view in store.views.progress()],
         folding=await get_folding(service, GetFolding()),
         network=_network_state(service),

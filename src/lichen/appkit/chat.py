@@ -112,12 +112,12 @@ class FormDraft(msgspec.Struct, frozen=True):
     saved_ms: float = 0.0
 
     @property
-    def was(self) -> str:
+    def text_digest(self) -> str:
         """Return a digest of the text, which a form that shows this draft sends back as ``was``."""
         return digest_of(self.text)
 
     @property
-    def words(self) -> str:
+    def excerpt(self) -> str:
         """Return the beginning of the text, for a list of chats or drafts."""
         return chat_words(self.text)
 

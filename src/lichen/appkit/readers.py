@@ -4,13 +4,13 @@
 """
 
 from lichen.node.interface.readers import circles_to_remove_from, moved_among, old_readers
-from lichen.node.old_keys import Purpose, check_newcomers, old_key_reads
+from lichen.node.old_keys import Purpose, check_newcomers, old_key_warning
 
 __all__ = [
     "Purpose",
     "check_newcomers",
     "circles_to_remove_from",
     "moved_among",
-    "old_key_reads",
+    "old_key_warning",
     "old_readers",
 ]

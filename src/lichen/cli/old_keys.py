@@ -9,7 +9,7 @@ from lichen.cli.output import Output
 from lichen.cli.words import WORDS
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.old_keys import ANYWAY, OLD_READERS, has_moved, old_key_reads
+from lichen.node.old_keys import ANYWAY, OLD_READERS, has_moved, old_key_warning
 from lichen.words import Phrase
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class WarningClient:
         names = Names(self._client)
         await names.learn(old_keys)
         for old_key in old_keys:
-            self._out.alert(WORDS.translate(old_key_reads(names.name(old_key))))
+            self._out.alert(WORDS.translate(old_key_warning(names.name(old_key))))
 
 
 def is_about_old_key(error: ApiError) -> bool:

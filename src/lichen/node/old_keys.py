@@ -39,7 +39,7 @@ def has_moved(old: str) -> Phrase:
     return N_("{id} has moved to a new identity.", id=old)
 
 
-def old_key_reads(name: str) -> Phrase:
+def old_key_warning(name: str) -> Phrase:
     """Return the warning that somebody's old key is among the readers."""
     return N_(
         "{name} has moved to a new identity. Whoever has the old key can read this.", name=name

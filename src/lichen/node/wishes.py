@@ -10,7 +10,7 @@ argument is a *wish*. It asks
 
 For whom a method encrypts often depends on its subject, so a wish may be met although it is
 ignored. The call therefore runs within ``heeding``, and is refused only where it would sign or
-store something against the wish: publishing calls ``admit_contents`` and ``heed_signing``, and
+store something against the wish: publishing calls ``heed_readers`` and ``heed_signing``, and
 whatever is about to become public ``heed_privacy``. ``api/wishes.py`` finds the wishes, and words
 the refusals.
 """
@@ -126,7 +126,7 @@ def heed_signing() -> None:
         wishes.refuse(wishes.readers[0].refusal)
 
 
-def admit_contents(contents: Sequence[object]) -> None:
+def heed_readers(contents: Sequence[object]) -> None:
     """Apply ``Wishes.admit`` to what the running task is about to sign. Raises ApiError."""
     if wishes := _WISHES.get():
         wishes.admit(contents)

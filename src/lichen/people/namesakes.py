@@ -132,7 +132,7 @@ def leave_label(left_ms: float, words: Words) -> str:
     return words.gettext("member until {day}").format(day=day)
 
 
-def telling_leaves(left_ms: Mapping[FeedId, float]) -> dict[FeedId, float]:
+def leaves_on_unique_days(left_ms: Mapping[FeedId, float]) -> dict[FeedId, float]:
     """Return the times of leaving of those who left on a day on which no other of them did.
 
     Only such a day tells somebody from the others.

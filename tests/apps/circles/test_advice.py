@@ -174,9 +174,9 @@ def test_a_street_that_lost_its_seat_is_named() -> None:
     street = log.found(BEN)
     village = log.found(ANA, BEN, seats={BEN: street})
     proposal = log.ask("proposal", village, count="people")
-    assert copies.unseated(log.tally(proposal)) == []
+    assert copies.unseated_delegates(log.tally(proposal)) == []
     log.enter(village, ANA, remove=[BEN])
-    assert copies.unseated(log.tally(proposal)) == [BEN]
+    assert copies.unseated_delegates(log.tally(proposal)) == [BEN]
 
 
 def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio: Trio) -> None:

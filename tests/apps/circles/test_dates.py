@@ -12,7 +12,7 @@ from lichen.apps.circles.input import (
     parse_choices,
     parse_guest,
     parse_new_poll,
-    repeated,
+    poll_to_ask_again,
     typed_options,
     with_dates,
     with_ranges,
@@ -197,7 +197,7 @@ def test_spellings_of_a_text_are_the_same(one: str, other: str) -> None:
 def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
     poll = with_dates(ask("date", "9 Jan 10-12", "10 Jan", "11 Jan"), ["8 Jan 0:00"], ["3"], NOW_MS)
     assert typed_options(poll) == ["2031-01-08 00:00", "2031-01-09 10:00-12:00", "2031-01-10"]
-    assert typed_options(repeated(poll, ms("2031-01-08 12:00"))) == typed_options(poll)[1:]
+    assert typed_options(poll_to_ask_again(poll, ms("2031-01-08 12:00"))) == typed_options(poll)[1:]
 
 
 @pytest.mark.parametrize(
@@ -365,7 +365,7 @@ def test_impossible_repetitions_are_refused(words: list[str], weeks: int, cause:
 )
 def test_a_rota_is_continued(days: list[str], now: str, following: list[str]) -> None:
     poll = ask("sign-up", *(f"Bar 2031-{day} 10-12 = 2" for day in days))
-    again = repeated(poll, ms(f"2031-{now} 12:00"))
+    again = poll_to_ask_again(poll, ms(f"2031-{now} 12:00"))
     assert [*again.options] == [f"Bar, 2031-{day} 10:00-12:00" for day in following]
     assert again.numbers == (2, 2)
-    assert repeated(poll, NOW_MS, keeps_shifts=True) == poll
+    assert poll_to_ask_again(poll, NOW_MS, keeps_shifts=True) == poll

@@ -269,7 +269,7 @@ def test_an_accepted_move_becomes_one_entry(trio: Trio, asks_first: bool) -> Non
     if asks_first:
         peer = ana._service.peer_for("circles")
         assert claimed_predecessor(peer, circle_of(ana, circle), new.id) == old.id
-        assert actions.expected(peer, circle_of(ana, circle)) == []
+        assert actions.expected_applicants(peer, circle_of(ana, circle)) == []
         accept(ana, new, old)
     until(lambda: circle_of(ana, circle).replaced)
     changed = circle_of(ana, circle)

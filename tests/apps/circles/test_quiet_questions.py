@@ -13,7 +13,7 @@ from lichen.apps.circles.content import PollMessages, SignedAnswer, Vote
 from lichen.apps.circles.currencies import with_unit
 from lichen.apps.circles.input import parse_amount, parse_new_poll
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.polls.host_answers import decide_result
+from lichen.apps.circles.polls.host_answers import could_decide_result
 from lichen.sdk import ApiError, FeedId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
@@ -175,7 +175,9 @@ def test_whether_the_answers_through_a_host_decide(
         for number, choice in enumerate([*hosted, *others])
     ]
     tally = rules.tally(PollMessages(poll=question, answers=tuple(answers)), None)
-    assert decide_result(tally, [answer.author for answer in answers[: len(hosted)]]) == decides
+    assert (
+        could_decide_result(tally, [answer.author for answer in answers[: len(hosted)]]) == decides
+    )
 
 
 def test_a_correction_leads_while_every_answer_has_seen_it(trio: list[RunningPeer]) -> None:

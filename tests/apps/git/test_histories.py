@@ -26,7 +26,7 @@ from lichen.apps.git.content import (
     parse_maintainers,
     parse_update,
 )
-from lichen.apps.git.remote.actions import decides, pushable_refs, restate
+from lichen.apps.git.remote.actions import moves_refs_alone, pushable_refs, restate_conflicts
 from lichen.apps.git.remote.push import Push, basis_of, encode_chain
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
@@ -206,9 +206,9 @@ class World:
         ref, sha = self.choose_push(author, mirror)
         if sha == pushable_refs(mirror, author).get(ref):
             return
-        push = Push(mirror, Path(), {ref: sha}, is_proposal=not decides(mirror, author))
+        push = Push(mirror, Path(), {ref: sha}, is_proposal=not moves_refs_alone(mirror, author))
         if author in mirror.trust.counted and not (author == self.older and push.is_proposal):
-            await restate(push, author)
+            await restate_conflicts(push, author)
         refs = {
             ref[11:]: sha and [*map(name, sorted(self.ancestors[sha]))]
             for ref, sha in push.refs.items()

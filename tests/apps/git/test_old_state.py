@@ -9,7 +9,7 @@ from peers import wait_until
 from scenes import befriend
 from working import Work, lichen_environment
 
-from lichen.apps.git.content import mark_of
+from lichen.apps.git.content import id_prefix_of
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import is_complete, warnings_of
@@ -115,7 +115,7 @@ def test_a_push_tells_of_another_that_is_missing(visit: Any, project: Any, write
         await site.receive(ben)
         ben.write(type="git-update", repo=git_project.repo.id, refs={"refs/heads/side": None})
         await git_project.push_as(
-            cleo, {MAIN: git_project.work.commit("Next")}, applied={mark_of(ben.id): 2}
+            cleo, {MAIN: git_project.work.commit("Next")}, applied={id_prefix_of(ben.id): 2}
         )
         is_whole, warnings = await state_of(git_project)
         assert (is_whole, f"lichen mirror add {ben.id} &&" in warnings) == (False, True)

@@ -11,7 +11,7 @@ from peers import wait_until
 from scenes import befriend
 from working import Work, lichen_environment
 
-from lichen.apps.git.content import Update, mark_of, parse_update
+from lichen.apps.git.content import Update, id_prefix_of, parse_update
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.remote.packs import ids_in
 from lichen.apps.git.repos import checks, queries
@@ -324,7 +324,7 @@ def test_a_push_made_while_apart_wins(visit: Any, project: Any, writer: Any) -> 
         await republish(git_project)
 
         seen = {"refsBranch": [ben.messages[-1].key], "team": git_project.repo.id}
-        applied = {mark_of(ben.id): 1, mark_of(site.own): 3}
+        applied = {id_prefix_of(ben.id): 1, id_prefix_of(site.own): 3}
         await git_project.push_as(cleo, {MAIN: first}, packs=[], applied=applied, **seen)
         mirror = await git_project.mirror()
         assert (mirror.refs, warnings_of(git_project.peer, mirror)) == ({MAIN: first}, [])

@@ -24,7 +24,7 @@ from lichen.features.hosting.restore import restore_missing
 from lichen.features.recovery import comeback
 from lichen.features.recovery.backup_folder import KEPT_MAX
 from lichen.features.recovery.backups import Backups
-from lichen.features.recovery.commands.newest import unheard_words
+from lichen.features.recovery.commands.newest import unheard_lines
 from lichen.features.recovery.unheard import read_unheard
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.keyring import Keyring
@@ -146,7 +146,7 @@ async def test_a_newcomer_reads_the_street_before_the_restored_host_confirms(
         assert unheard.once_hosted == (rex.record.feed,)
         async with street.browser() as browser:
             page = await browser.get("/publishing")
-        for text in page.text, " ".join(unheard_words(unheard)):
+        for text in page.text, " ".join(unheard_lines(unheard)):
             assert "(lichen host restore FOLDER), or they must join again" in text
             assert "wait until they have been on" not in text
 

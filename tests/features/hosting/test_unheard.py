@@ -14,7 +14,7 @@ from lichen.api.socket_client import running_peer
 from lichen.apps.circles import api
 from lichen.cli.attended import AttendedClient
 from lichen.features.recovery.api.comeback import GetIdentityStatus
-from lichen.features.recovery.commands.newest import newest_words, unheard_words
+from lichen.features.recovery.commands.newest import newest_message_lines, unheard_lines
 from lichen.features.recovery.progress import newest_own
 from lichen.features.recovery.unheard import read_unheard, witnesses
 from lichen.gossip.events import GuardLifted
@@ -53,7 +53,7 @@ async def join(street: Street, peer: Service, name: str, link_up: Any) -> None:
     await street.service.peer_for("").private.folded()
     newest: Any = newest_own(street.service.peer_for(""), decrypts=True)
     assert newest.is_private
-    assert "An admission or invitation" in "".join(newest_words(newest))
+    assert "An admission or invitation" in "".join(newest_message_lines(newest))
     await peer.groups.accept(await group_of(street))
     await street.until(lambda: peer.peer_for("").circles.get(street.circle))
     await api.Join(street.circle).call(client)
@@ -135,7 +135,7 @@ async def test_a_computer_without_the_feed_has_not_been_heard_from(
         assert "You can publish" not in page
         unheard: Any = (await GetIdentityStatus(private=True).call(OfflineClient(dan))).unheard
         assert [*unheard.computers] == [eve.keyring.id]
-        assert eve.keyring.id[:6] in "".join(unheard_words(unheard))
+        assert eve.keyring.id[:6] in "".join(unheard_lines(unheard))
         await _is_not_warned_by_the_link_of(street.service, dan, monkeypatch)
         await _is_warned_by_forms(dan, browser)
         assert "Something private" not in text_of(await browser.get("/recovery/progress"))

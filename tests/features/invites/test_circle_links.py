@@ -294,7 +294,7 @@ def test_who_cannot_make_a_link(peer: Any, until: Any, link_up: Any) -> None:
                 await enter(ana, circle, add=[lab_feed_id(first + n) for n in range(100)])
             with pytest.raises(ApiError, match="at most"):
                 await make(ana, circle)
-            assert not FriendLinks.of(ana).given
+            assert not FriendLinks.of(ana).issued
 
     asyncio.run(scene())
 

@@ -12,7 +12,7 @@ from lichen.features.invites import approvals
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.offline import sync
 from lichen.features.offline.api import Sync
-from lichen.features.recovery.progress import read_returned
+from lichen.features.recovery.progress import read_identity_status
 from lichen.feed.identity import generate_identity
 from lichen.gossip import events
 from lichen.gossip.calls.newest import NewestOwn
@@ -95,7 +95,7 @@ def test_a_friend_gives_back_the_feed_and_its_blobs(
                 await until(lambda: all(map(back.blobs.size, blobs)))  # nobody has opened a page
                 await until(lambda: back.store.log.received(friend.keyring.id))
                 await asyncio.wrap_future(back.store.wait_folded())
-                returned = await read_returned(back)
+                returned = await read_identity_status(back)
                 assert (returned.sequence, returned.follows, returned.private) == (PUBLISHED, 1, 1)
                 assert (returned.blobs, returned.blobs_named) == (2, 2)
                 assert (returned.is_guarded, returned.asked) == (True, [friend.keyring.id])
@@ -104,7 +104,7 @@ def test_a_friend_gives_back_the_feed_and_its_blobs(
                 assert returned.pubs == {}
                 await call(back, "conn.disconnect", friend.keyring.id)
                 await until(lambda: not back.shell.core.snapshot().peers)
-                (address,) = (await read_returned(back)).pubs.values()
+                (address,) = (await read_identity_status(back)).pubs.values()
                 assert address.startswith("net:pub.example:8008~shs:")
 
     asyncio.run(scene())
@@ -143,13 +143,13 @@ def test_nobody_knows_the_words_of_a_wallet(open_peer: Any, link_up: Any, until:
         ):
 
             async def are_unaware(count: int) -> bool:
-                return len((await read_returned(back)).unaware) == count
+                return len((await read_identity_status(back)).unaware) == count
 
             for count, stranger in enumerate((first, second), 1):
-                assert not (await read_returned(back)).is_unknown
+                assert not (await read_identity_status(back)).is_unknown
                 await link_up(back, stranger)
                 await until(lambda so_many=count: are_unaware(so_many))
-            returned = await read_returned(back)
+            returned = await read_identity_status(back)
             assert (returned.is_unknown, returned.is_guarded, returned.newest) == (True, True, None)
 
     asyncio.run(scene())
@@ -173,7 +173,7 @@ def test_a_peer_whose_refusal_crosses_the_request_does_not_keep_the_feed(
         async with open_peer("one") as stranger, open_peer("back", identity=WALLET) as back:
             await link_up(back, stranger)
             await until(lambda: answers)
-            returned = await read_returned(back)
+            returned = await read_identity_status(back)
             assert (returned.asked, returned.unaware) == ([], [stranger.keyring.id])
 
     held: list[Any] = []

@@ -16,7 +16,7 @@ from lichen.features.recovery.handover import hand_over
 from lichen.feed.boxes.curves import curve_public
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.feed.message import RawMessage
-from lichen.node.net.blob_quota import survey
+from lichen.node.net.blob_quota import classify_blobs
 from lichen.node.recovery.earlier_keys import SETTING
 from lichen.node.runtime.home import Home
 from lichen.node.runtime.keyring import Keyring
@@ -127,7 +127,7 @@ def test_files_of_the_old_identity_are_never_evicted(visit: Any) -> None:
         for blob in public, private:
             blobs.set_mark(blob, None)  # as if they had come back from a friend
         await move(site)
-        kinds = [entry.kind for entry in survey(site.service.context)]
+        kinds = [entry.kind for entry in classify_blobs(site.service.context)]
         assert sorted(kinds) == ["own", "private"]
 
     visit(scene)

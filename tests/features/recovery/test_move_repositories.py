@@ -40,7 +40,7 @@ def peer(open_peer: Any) -> Any:
 
 def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypatch: Any) -> None:
     friend = writer(1).id
-    read_old = Memberships._read_old
+    read_old = Memberships._refold_for_new_keys
 
     async def read_old_slowly(memberships: Memberships) -> None:
         await asyncio.sleep(0.2)
@@ -75,7 +75,7 @@ def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypat
                 "ours",
             }
         # The new key reads the circle's old messages only after a while, as on a busy computer.
-        monkeypatch.setattr(Memberships, "_read_old", read_old_slowly)
+        monkeypatch.setattr(Memberships, "_refold_for_new_keys", read_old_slowly)
         async with peer() as ana:
             assert not (ana.home.directory / NEXT_SECRET).exists()
             who = await call(ana, "git.who", repo="open", add=[friend])

@@ -15,7 +15,7 @@ from lichen.node.attachments.files import attach, file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload
 from lichen.node.net import blob_quota
-from lichen.node.net.blob_quota import quota_of, survey
+from lichen.node.net.blob_quota import classify_blobs, quota_of
 from lichen.node.runtime.service import Service
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
@@ -24,7 +24,7 @@ chance = random.Random(4)
 
 
 def kinds_of(service: Service) -> dict[BlobId, str]:
-    return {room.held.blob: room.kind for room in survey(service.context)}
+    return {room.held.blob: room.kind for room in classify_blobs(service.context)}
 
 
 async def post(service: Service, *, is_private: bool = False) -> BlobId:

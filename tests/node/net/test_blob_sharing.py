@@ -168,7 +168,7 @@ def test_files_of_an_earlier_release_are_not_sorted_before_old_group_messages_ar
     open_peer: OpenPeer, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     may_read = asyncio.Event()
-    read_old = Memberships._read_old
+    read_old = Memberships._refold_for_new_keys
 
     async def read_when_allowed(memberships: Memberships) -> None:
         await may_read.wait()
@@ -181,7 +181,7 @@ def test_files_of_an_earlier_release_are_not_sorted_before_old_group_messages_ar
             await anna.publish([{"type": "post", "text": blob, "recps": [group.id]}])
             anna.store.local.set_setting(SORTED, None)
         delete_database(anna.home.directory / PRIVATE_FILE)
-        monkeypatch.setattr(Memberships, "_read_old", read_when_allowed)
+        monkeypatch.setattr(Memberships, "_refold_for_new_keys", read_when_allowed)
         async with open_peer("anna") as anna:
             is_sorted_early = await anna.blob_quota.sort_earlier()
             may_read.set()

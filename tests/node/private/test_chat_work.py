@@ -34,7 +34,7 @@ def readings(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
 
         monkeypatch.setattr(owner, method, counted)
 
-    count(Memberships, "_fetched", "groups")
+    count(Memberships, "_feeds_to_fetch", "groups")
     count(CircleFeeds, "_read", "circles")
     return counts
 
@@ -104,7 +104,7 @@ async def test_chat_repeats_a_reading_that_has_failed(
     async with open_peer("ada") as ada:
         group = await ada.groups.create()
         with monkeypatch.context() as patch:
-            patch.setattr(Memberships, "_fetched", fail)
+            patch.setattr(Memberships, "_feeds_to_fetch", fail)
             await ada.groups.invite(group.id, [NEWCOMER])
             await settle(ada)
         await ada.groups.publish({"type": "post", "text": "Hello"}, group.id)

@@ -237,7 +237,7 @@ async def test_a_restored_peer_writes_nothing_until_it_has_its_key(street: Stree
         restored.shell.lift_guard()
         with pytest.raises(ApiError, match="new key"):
             await street.write(restored, type="circle-member")
-        unread = mocked.object(GroupKeys, "_is_read", return_value=False)
+        unread = mocked.object(GroupKeys, "_is_fully_indexed", return_value=False)
         with unread, pytest.raises(ApiError, match="not indexed yet"):
             await street.write(restored, type="circle-member")
         await copy(restored, ana)

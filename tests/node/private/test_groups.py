@@ -271,7 +271,7 @@ async def test_a_crash_between_joining_and_reading_old_messages_loses_nothing(
             await peer_of(ada).groups.invite(group.id, [BOB.id])
             await link_up(ada, bob)
             await until(peer_of(bob).groups.invitations)
-            monkeypatch.setattr(Memberships, "_read_old", _crash)
+            monkeypatch.setattr(Memberships, "_refold_for_new_keys", _crash)
             await peer_of(bob).groups.accept(group.id)
             assert published.key not in listed(bob)
         monkeypatch.undo()

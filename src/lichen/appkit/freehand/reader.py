@@ -41,7 +41,7 @@ def read_date(text: str, zone: Zone, now_ms: float, order: Order) -> tuple[Span,
     parts = date_parts(text, zone, now_ms)
     if parts is None:
         refuse_unread([text], zone, now_ms)
-        return spans.parse_span(by_day(text), zone, now_ms), []
+        return spans.parse_span(time_in_24_hours(text), zone, now_ms), []
     span = lines.span_of(parts, zone, now_ms, order)
     return span, [*doubts.about_date(text, parts, zone, now_ms, order)]
 
@@ -143,7 +143,7 @@ def refuse_unread(texts: Sequence[str], zone: Zone, now_ms: float, hint: str = _
     refusals = []
     for text in texts:
         try:
-            spans.parse_span(by_day(text), zone, now_ms)
+            spans.parse_span(time_in_24_hours(text), zone, now_ms)
         except ApiError as error:
             if (parts := lines.find_parts(text)) and (parts.name or parts.needed):
                 unread.append(parts.name or parts.needed)
@@ -156,7 +156,7 @@ def refuse_unread(texts: Sequence[str], zone: Zone, now_ms: float, hint: str = _
         raise ApiError("usage", refusals[0], hint)
 
 
-def by_day(text: str) -> str:
+def time_in_24_hours(text: str) -> str:
     """Write a text that is only a time in 24 hours, so "7pm" as "19:00"; leave any other as it is.
 
     That prepares it for the released grammar. A text with a dot stays, since 17.05 may be a day.

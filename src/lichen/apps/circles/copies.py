@@ -74,7 +74,7 @@ def has_reported(tally: Tally, delegate: FeedId, child_id: MsgId) -> bool:
     )
 
 
-def unseated(tally: Tally) -> list[FeedId]:
+def unseated_delegates(tally: Tally) -> list[FeedId]:
     """Return the last delegate of each circle that has lost its seat while a poll was open.
 
     The totals of such a circle do not count, so the poll is not closed automatically. A seat that

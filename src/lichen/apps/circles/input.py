@@ -205,7 +205,7 @@ def parse_dates(typed: Sequence[str], zone: Zone, now_ms: float) -> list[Span]:
     return [_parse_date(line, zone, now_ms) for text in typed if (line := parse_line(text))]
 
 
-def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
+def poll_to_ask_again(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
     """Return a poll to ask again: with the dates that are still to come, or a rota's next round.
 
     ``keeps_shifts`` is for a rota that was withdrawn or moves to another circle: its shifts that
@@ -215,7 +215,7 @@ def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
         zone = zone_of(poll.zone)
         old = shifts.shifts_of(poll)
         coming = [shift for shift in old if keeps_shifts and _is_to_come(shift.span, zone, now_ms)]
-        return shifts.with_shifts(poll, coming or shifts.continued(old, zone, now_ms), zone)
+        return shifts.with_shifts(poll, coming or shifts.next_round(old, zone, now_ms), zone)
     if not poll.kind.traits.has_dates:
         return poll
     spans = [span for span in dates.spans_of(poll) if span.start_ms > now_ms]

@@ -66,7 +66,9 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     # An undone continuation no longer holds, so its only news is that it was undone.
     circles = [circle for circle in joined if not stewardship.is_undone(peer, circle)]
     # A continuation pins the old circle's notice again, which is news only once.
-    latest_circles = [circle for circle in circles if not stewardship.followed(peer, circle)]
+    latest_circles = [
+        circle for circle in circles if not stewardship.joined_continuation(peer, circle)
+    ]
     network = network_of(peer, peer.id)
     rows = [
         *_member_rows(peer, circles),

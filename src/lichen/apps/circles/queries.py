@@ -190,10 +190,10 @@ def without_requests(peer: Peer, now_ms: float) -> list[Tally]:
 
 
 def _without_requests(peer: Peer, now_ms: float) -> list[Tally]:
-    return [*wanted(peer, concerning_owner(peer, now_ms))]
+    return [*filter_out_requests(peer, concerning_owner(peer, now_ms))]
 
 
-def wanted(peer: Peer, tallies: Iterable[Tally]) -> Iterator[Tally]:
+def filter_out_requests(peer: Peer, tallies: Iterable[Tally]) -> Iterator[Tally]:
     """Return those of the owner's polls that are not requests.
 
     A poll is wanted in a circle or group that the owner has joined, from somebody whom the owner
@@ -240,7 +240,7 @@ def _origins(peer: Peer, poll: Poll) -> Collection[MsgId]:
     return top.versions if top else (origin,)
 
 
-def above(peer: Peer, copy: Tally) -> Tally | None:
+def parent_poll(peer: Peer, copy: Tally) -> Tally | None:
     """Return the poll to which the totals of a copy are reported, if it is stored here.
 
     With several levels of circles, that is another copy. None also if ``copy`` is no genuine copy.
@@ -409,7 +409,7 @@ def is_open(tally: Tally, now_ms: float) -> bool:
     return poll.circle is not None or not is_overdue(poll, now_ms - STALE_MS)
 
 
-def acting(tally: Tally) -> list[SignedAnswer]:
+def acting_answers(tally: Tally) -> list[SignedAnswer]:
     """Return the answers that take part in a pledge at the step that is met, or would be so far."""
     verdict = tally.verdict or (tally.count.verdict if tally.state == OPEN else None)
     if verdict is None or verdict.name != MET or not verdict.choices or tally.withdrawal:
@@ -457,7 +457,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     if tally.verdict is not None:
         return (
             ACT
-            if any(answer.author == own and not answer.is_done for answer in acting(tally))
+            if any(answer.author == own and not answer.is_done for answer in acting_answers(tally))
             else None
         )
     if not is_open(tally, now_ms):

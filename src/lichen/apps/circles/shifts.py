@@ -114,7 +114,7 @@ def weekly(shifts: Sequence[Shift], weeks: int, zone: Zone) -> list[Shift]:
     return sorted([*shifts, *later], key=lambda shift: shift.span.start_ms)
 
 
-def continued(shifts: Sequence[Shift], zone: Zone, now_ms: float) -> list[Shift]:
+def next_round(shifts: Sequence[Shift], zone: Zone, now_ms: float) -> list[Shift]:
     """Return a rota's shifts, moved by whole weeks to its next round that is wholly in the future.
 
     It keeps the weekdays, the times of day, and an interval such as every second week.

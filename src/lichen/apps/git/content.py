@@ -36,7 +36,7 @@ REQUESTS = "refs/for/"
 """A push to ``refs/for/BRANCH`` opens a pull request. No message may set such a ref."""
 REQUEST_PREFIX = "pr-"
 """Begins the name of the branch that a push to ``refs/for/…`` creates."""
-MARK_CHARACTERS = 12
+ID_PREFIX_CHARACTERS = 12
 """How much of a feed id stands for a maintainer in a message: ``@`` and 66 bits.
 
 Whole ids of a full team would not fit into one message.
@@ -86,7 +86,7 @@ class Update(msgspec.Struct, frozen=True):
     is_proposal: bool = False
     """The push did not move the refs for its author, so git did not check it against others."""
     applied: dict[str, int] = {}
-    """Up to which sequence a maintainer had applied each person's pushes, by ``mark_of``.
+    """Up to which sequence a maintainer had applied each person's pushes, by ``id_prefix_of``.
 
     A link shows only that a message had arrived, so the push replaces no more than this.
     """
@@ -173,21 +173,21 @@ class MaintainerList(msgspec.Struct, frozen=True):
     checkers: tuple[FeedId, ...] = ()
     """The bots whose reviews are shown as checks."""
     until: dict[str, int] = {}
-    """The last sequence of each member of the previous team, by ``mark_of``.
+    """The last sequence of each member of the previous team, by ``id_prefix_of``.
 
     The list applies after these. If it is empty, the list applies to the whole history.
     """
     cancel: dict[str, int] = {}
-    """For former maintainers, by ``mark_of``: the last sequence that still counts."""
+    """For former maintainers, by ``id_prefix_of``: the last sequence that still counts."""
     owner: FeedId | None = None
     """To whom it hands the repository over."""
     follows: MsgId | None = None
     """The list that handed the repository over to its author."""
 
 
-def mark_of(feed: str) -> str:
+def id_prefix_of(feed: str) -> str:
     """Return the id prefix under which a message lists a maintainer's sequence."""
-    return feed[:MARK_CHARACTERS]
+    return feed[:ID_PREFIX_CHARACTERS]
 
 
 def is_echo(content: Mapping[str, JsonValue]) -> bool:
@@ -308,7 +308,7 @@ def text_in(content: JsonValue | Mapping[str, JsonValue], name: str) -> str:
     return text if isinstance(text, str) else ""
 
 
-def listed(value: JsonValue) -> list[JsonValue]:
+def as_list(value: JsonValue) -> list[JsonValue]:
     """Return a member as a list: ``[]`` if it is absent, and ``[value]`` for a single item."""
     if value is None:
         return []
@@ -316,22 +316,22 @@ def listed(value: JsonValue) -> list[JsonValue]:
 
 
 def _feed_ids(value: JsonValue) -> tuple[FeedId, ...]:
-    return tuple(dict.fromkeys(filter(is_feed_id, listed(value))))
+    return tuple(dict.fromkeys(filter(is_feed_id, as_list(value))))
 
 
 def _sequences(value: JsonValue) -> dict[str, int]:
     """Parse a table of sequences by id prefix. ``type(…) is int`` keeps booleans out."""
     pairs = value.items() if isinstance(value, dict) else ()
-    return {mark_of(feed): last for feed, last in pairs if type(last) is int and last >= 0}
+    return {id_prefix_of(feed): last for feed, last in pairs if type(last) is int and last >= 0}
 
 
 def _message_ids(value: JsonValue) -> tuple[MsgId, ...]:
-    return tuple(filter(is_msg_id, listed(value)))
+    return tuple(filter(is_msg_id, as_list(value)))
 
 
 def _files(value: JsonValue) -> tuple[File, ...]:
     return tuple(
         File(link, str(entry.get("key") or ""))
-        for entry in listed(value)
+        for entry in as_list(value)
         if isinstance(entry, dict) and is_blob_id(link := entry.get("link")) and link != _EMPTY_PACK
     )

@@ -23,7 +23,14 @@ import orjson
 
 from lichen.appkit.mentions import mentioned_in
 from lichen.apps.git.app import issue_path
-from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Message, Repo, mark_of, parse_maintainers
+from lichen.apps.git.content import (
+    HEADS,
+    REQUEST_PREFIX,
+    Message,
+    Repo,
+    id_prefix_of,
+    parse_maintainers,
+)
 from lichen.apps.git.issues.pulls import last_revising_pushes
 from lichen.apps.git.issues.queries import get_issue, people_in
 from lichen.apps.git.issues.rules import Event, Issue
@@ -268,7 +275,7 @@ def _team_items(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
             sentence = _NEW_OWNER
         elif is_named and maintainers.cancel:
             sentence = _CANCELS
-            people = (feed for feed in team.former if mark_of(feed) in maintainers.cancel)
+            people = (feed for feed in team.former if id_prefix_of(feed) in maintainers.cancel)
             text = f"{repo.name}: {queries.name_people(peer, *people)}".removesuffix(": ")
         was_named = is_named
         if sentence:

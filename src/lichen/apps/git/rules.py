@@ -26,7 +26,7 @@ from itertools import accumulate
 import msgspec
 
 from lichen.apps.git import limits
-from lichen.apps.git.content import HEADS, PROPOSALS, File, Update, mark_of
+from lichen.apps.git.content import HEADS, PROPOSALS, File, Update, id_prefix_of
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import feed_key_bytes, msg_key_bytes
@@ -196,7 +196,7 @@ def _applied_until(update: Update, feed: FeedId, trust: Trust, older_end: int) -
     if feed == update.author or not is_listed:
         return math.inf  # maintainers push over somebody whom only the viewer has added
     if update.team is not None:
-        return update.applied.get(mark_of(feed), 0)
+        return update.applied.get(id_prefix_of(feed), 0)
     # The update is by an older program. ``released`` are the people whom Lichen 0.4.0 counts.
     if feed in trust.released:
         return older_end

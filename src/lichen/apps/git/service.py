@@ -21,9 +21,9 @@ from typing import NoReturn, Protocol
 from msgspec.structs import asdict, replace
 
 from lichen.appkit.member_names import member_names
-from lichen.appkit.readers import old_key_reads, old_readers
+from lichen.appkit.readers import old_key_warning, old_readers
 from lichen.apps.git import api, limits, rules
-from lichen.apps.git.content import ALL_BRANCHES, HEADS, Repo, is_sha, listed, parse_update
+from lichen.apps.git.content import ALL_BRANCHES, HEADS, Repo, as_list, is_sha, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.process import no_git_hosting
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
@@ -130,7 +130,7 @@ async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
             refs=parse_update(message.key, message.author, 0, 0, message.content).refs,
             commits=[
                 api.CommitTitle(sha, str(commit.get("title", "")))
-                for commit in listed(message.content.get("commits"))
+                for commit in as_list(message.content.get("commits"))
                 if isinstance(commit, dict) and is_sha(sha := commit.get("sha1"))
             ],
             commits_more=max(commits_more, 0) if type(commits_more) is int else 0,
@@ -340,7 +340,7 @@ def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
     """
     old_keys = old_readers(peer, repo.recps)
     names = member_names(peer, old_keys)
-    warnings: list[str] = [old_key_reads(names[old]) for old in old_keys]
+    warnings: list[str] = [old_key_warning(names[old]) for old in old_keys]
     roles = roles_of(peer, repo)
     former = [
         feed

@@ -43,7 +43,7 @@ class Draft(msgspec.Struct, frozen=True):
     """Identifies the rendered form that saved it last: a digest of its ``once`` and ``draft``."""
 
     @property
-    def was(self) -> str:
+    def fields_digest(self) -> str:
         """Return the digest of the fields, which shows whether another window changed them."""
         return digest_of(self.fields)
 
@@ -112,7 +112,7 @@ def _submitted(visit: Visit) -> Draft:
         place = own_draft.place
     # Another window has changed the draft since this form was rendered, to something other than
     # this input. A form without ``was`` overwrites it.
-    elif any(draft.was != form.get("was", draft.was) for draft in differing):
+    elif any(draft.fields_digest != form.get("was", draft.fields_digest) for draft in differing):
         place = _new(purpose).place
     return Draft(place, fields, writer)
 

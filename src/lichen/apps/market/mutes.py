@@ -2,13 +2,13 @@
 
 A mute hides chatter, not what waits for an answer. So somebody whom the owner knows can still ask
 to borrow a thing while muted. The queries of deals and accounts leave out the requests of
-``unheard`` people, but not what the owner takes part in.
+``ignored_requesters`` people, but not what the owner takes part in.
 """
 
 from lichen.sdk import FeedId, Peer, network_of
 
 
-def unheard(peer: Peer) -> frozenset[FeedId]:
+def ignored_requesters(peer: Peer) -> frozenset[FeedId]:
     """Return who cannot propose a deal or an account: the blocked, and hidden strangers.
 
     *Hidden* are those whom the owner blocks or mutes, or hides because others block them. *Known*

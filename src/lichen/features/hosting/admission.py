@@ -132,7 +132,7 @@ class Admission:
                         return circle, poster
         return None
 
-    async def closed_as(self, circle: Circle, poster: Poster) -> Refusal | None:
+    async def refusal_reason(self, circle: Circle, poster: Poster) -> Refusal | None:
         """Return None if a poster takes requests, or else the reason as the protocol names it.
 
         This is for a request from another computer. A browser gets the error of ``circle_for``.

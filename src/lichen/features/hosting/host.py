@@ -37,7 +37,7 @@ from lichen.features.hosting.pairings import Pairings
 from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
-from lichen.features.hosting.site.unknown_callers import Places
+from lichen.features.hosting.site.unknown_callers import UnknownCallerSlots
 from lichen.features.hosting.standby.syncs import StandbySyncs
 from lichen.features.hosting.uptime import OwnUptime
 from lichen.features.https.website import Website
@@ -101,7 +101,7 @@ class Host(Part):
         )
         self.standbys = StandbySyncs(service)
         self.pairings = Pairings()
-        self.unknown_callers = Places()
+        self.unknown_callers = UnknownCallerSlots()
         """Limits the unknown computers from which a restored host takes lost messages back."""
         self.collector = QuietCollector()
         self._is_online = True

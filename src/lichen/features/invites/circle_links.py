@@ -172,7 +172,7 @@ class CircleLinks(Part):
         # The first lock keeps the link from being revoked meanwhile. The second keeps others from
         # publishing between our reading of the minutes and our entry.
         async with context.lock(friend_links.SETTING), context.lock(LOCK):
-            link = self._links.given.get(link_id)
+            link = self._links.issued.get(link_id)
             if link is None or not link.awaits:  # revoked meanwhile
                 return
             assert link.circle and link.used_by, "only a used circle link awaits"  # noqa: PT018

@@ -218,13 +218,13 @@ class FriendLinks(Part):
         The code depends on the feed, so a guest who could change that later could choose the code.
         A spent entry stays, so that it counts towards ``ATTEMPTS_MAX``.
         """
-        self.given: dict[FeedId, IssuedLink] = {}
+        self.issued: dict[FeedId, IssuedLink] = {}
         """The issued links by id, oldest first."""
         with suppress(msgspec.ValidationError):  # never set
             saved = msgspec.convert(self._context.store.local.setting(SETTING), list[IssuedLink])
-            self.given = {issued.id: issued for issued in saved}
+            self.issued = {issued.id: issued for issued in saved}
         # The core tells these keys to introducers, the friends who relay a guest's connection.
-        self._context.shell.deliver(InvitesChanged(tuple(self.given)))
+        self._context.shell.deliver(InvitesChanged(tuple(self.issued)))
         self.guests = self._context.shell.guests = Guests(self)
 
     async def make(
@@ -275,16 +275,16 @@ class FriendLinks(Part):
         # for consent now.
         require_consent(self._context.store, "follow")
         now_s = time.time()
-        closed_ids = [issued.id for issued in self.given.values() if issued.state(now_s) != "open"]
-        if len(self.given) - len(closed_ids) >= OPEN_LINKS_MAX:
+        closed_ids = [issued.id for issued in self.issued.values() if issued.state(now_s) != "open"]
+        if len(self.issued) - len(closed_ids) >= OPEN_LINKS_MAX:
             raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
         for closed_id in closed_ids[:-CLOSED_LINKS_MAX]:
             # A closed link is still needed while steps or requests are outstanding.
-            if not (self.given[closed_id].awaits or self.given[closed_id].requests):
+            if not (self.issued[closed_id].awaits or self.issued[closed_id].requests):
                 self._nonces.pop(closed_id, None)
-                del self.given[closed_id]
+                del self.issued[closed_id]
         link_id = self._context.keyring.for_invite(seed).id
-        issued = self.given[link_id] = IssuedLink(
+        issued = self.issued[link_id] = IssuedLink(
             id=link_id,
             link=text,
             note=note,
@@ -298,7 +298,7 @@ class FriendLinks(Part):
         try:
             await self._save()
         except NotSaved as error:  # nobody gets the link, so it must not appear later
-            del self.given[link_id]
+            del self.issued[link_id]
             # A setting that the disk has refused stays in memory, and has to be replaced there.
             with suppress(NotSaved):
                 await self._save()
@@ -313,7 +313,7 @@ class FriendLinks(Part):
         The prefix may lack the ``@``, or end in the ellipsis of a shortened id.
         """
         prefix = f"@{prefix.removeprefix('@').removesuffix('…')}"
-        matches = [issued for issued in self.given.values() if issued.id.startswith(prefix)]
+        matches = [issued for issued in self.issued.values() if issued.id.startswith(prefix)]
         if len(matches) != 1:
             hint = N_("lichen invite list shows your links.")
             raise ApiError("not-found", N_("No single link has this id."), hint)
@@ -323,7 +323,7 @@ class FriendLinks(Part):
         """Revoke a link. For a used circle link, this cancels the remaining steps."""
         async with self._context.lock(SETTING):
             # The link may have changed during the wait for the lock.
-            issued = self.given.get(issued.id, issued)
+            issued = self.issued.get(issued.id, issued)
             return await self._update(replace(issued, link="", awaits=None))
 
     def _own_length(self) -> int:
@@ -332,7 +332,7 @@ class FriendLinks(Part):
 
     def awaiting(self) -> list[IssuedLink]:
         """Return the used circle links that still need a step of this peer."""
-        return [issued for issued in self.given.values() if issued.awaits]
+        return [issued for issued in self.issued.values() if issued.awaits]
 
     async def set_awaited(self, issued: IssuedLink, awaits: Awaited | None) -> None:
         """Save what a used circle link awaits next."""
@@ -344,9 +344,9 @@ class FriendLinks(Part):
 
     def _link_of(self, key: FeedId) -> IssuedLink | None:
         shortened = (
-            issued for issued in self.given.values() if issued.short and issued.short.id == key
+            issued for issued in self.issued.values() if issued.short and issued.short.id == key
         )
-        return self.given.get(key) or next(shortened, None)
+        return self.issued.get(key) or next(shortened, None)
 
     async def use(self, key: FeedId, feed: FeedId, options: Options | None = None) -> bytes:
         """Serve a guest's ``invite.use``, and return the answer as JSON. Raises ApiError.
@@ -450,7 +450,7 @@ class FriendLinks(Part):
     def requests(self) -> list[tuple[IssuedLink, ReceivedRequest]]:
         """Return the requests that await the owner's answer, each with its link."""
         return [
-            (link, request) for link in self.given.values() for request in self._unblocked(link)
+            (link, request) for link in self.issued.values() for request in self._unblocked(link)
         ]
 
     async def answer(self, code: str, *, confirms: bool) -> ReceivedRequest:
@@ -476,14 +476,14 @@ class FriendLinks(Part):
 
     async def _update(self, issued: IssuedLink) -> IssuedLink:
         """Replace a link, and wait until that is on the disk. Raises ApiError."""
-        self.given[issued.id] = issued
+        self.issued[issued.id] = issued
         with store_errors():
             await self._save()
         return issued
 
     async def _save(self) -> None:
-        self._context.shell.deliver(InvitesChanged(tuple(self.given)))
-        value = to_json([*self.given.values()])
+        self._context.shell.deliver(InvitesChanged(tuple(self.issued)))
+        value = to_json([*self.issued.values()])
         local = self._context.store.local
         await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
         self._context.hub.notify("invite")

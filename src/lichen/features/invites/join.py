@@ -51,7 +51,7 @@ from lichen.gossip.calls.rooms import IS_ROOM, METADATA
 from lichen.gossip.connections.staging import local_address
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
-from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error, needs_of
+from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error, prerequisite_note
 from lichen.node.invites.pending_circles import (
     Application,
     PendingCircle,
@@ -393,7 +393,7 @@ def _offline_hint(service: Service, link: invites.FriendLink) -> str:
 
     The advice depends on what the link needs: Tor, a common friend, a room, or a direct address.
     """
-    if needs := needs_of(link):
+    if needs := prerequisite_note(link):
         return needs
     hosts = [part for part in parse_addresses(link.friend.address) if isinstance(part, NetAddress)]
     if not all(map(service.route.reaches, hosts)):

@@ -155,7 +155,7 @@ async def invite_friend(service: Service, request: api.InviteFriend) -> api.Frie
 
 async def list_links(service: Service, _request: api.ListLinks) -> list[api.FriendLinkRow]:
     """Return the friend links, newest first."""
-    return [_link_row(issued) for issued in reversed(FriendLinks.of(service).given.values())]
+    return [_link_row(issued) for issued in reversed(FriendLinks.of(service).issued.values())]
 
 
 async def revoke_link(service: Service, request: api.RevokeLink) -> api.FriendLinkRow:

@@ -106,10 +106,10 @@ def _private_place_error(path: Path, data_folder: Path) -> ApiError:
 def refuse_archive(path: Path) -> None:
     """Raise ApiError for a ZIP file, such as the backup that a hosted member downloads."""
     if path.suffix.lower() == ".zip" and os.path.isfile(path):  # noqa: PTH113 (never raises)
-        raise still_packed(path)
+        raise zip_file_error(path)
 
 
-def still_packed(path: Path | str) -> ApiError:
+def zip_file_error(path: Path | str) -> ApiError:
     """Return the error for a ZIP file in place of a backup."""
     message = N_("{path} is a ZIP file.", path=path)
     return ApiError("usage", message, N_("Unpack it, and choose the folder that was in it."))

@@ -11,7 +11,7 @@ them.
 A feature can add a *part* (``BackupPart``), which its *saver* writes after the owner's backup.
 Hosting has one: a *host* runs the peers of hosted members, and its part is their keys and data.
 Between two backups, a host also writes new messages to a *journal* on the same disk. The journal's
-keeper (``features/hosting/journal/keeper.py``) reports here through ``note_disk`` and
+keeper (``features/hosting/journal/keeper.py``) reports here through ``note_journal_problem`` and
 ``journal_problem``, and calls ``save_keys``, ``require_backup`` and ``begin_additions``.
 
 An *obstacle* is a state of the peer in which no backup may be made. A *fault* is the saved error of
@@ -316,7 +316,7 @@ class Backups(Part):
             self._failed_s = 0  # once the disk is back, a backup need not wait
             raise
 
-    def note_disk(self, problem: ApiError | None) -> None:
+    def note_journal_problem(self, problem: ApiError | None) -> None:
         """Note why the journal was not written, or None if it was."""
         if problem is not None and self.disk_problem is None:
             log.warning("journal-failed", reason=str(problem.message))
@@ -401,7 +401,7 @@ class Backups(Part):
             self._task.add_done_callback(lambda _task: setattr(self, "progress", None))
         return self._task
 
-    async def make_last(self, schedule: Schedule) -> None:
+    async def make_final_backup(self, schedule: Schedule) -> None:
         """Stop the timer, and make the backup with which a host moves to another computer.
 
         The data folder is already retired then, so obstacles are ignored. Raises ApiError.

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.features.maintenance.backup_parts import restore_parts
-from lichen.features.maintenance.folders import refuse_archive, still_packed
+from lichen.features.maintenance.folders import refuse_archive, zip_file_error
 from lichen.features.recovery import backup_access, words
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
@@ -102,7 +102,7 @@ def read_key_file(path: Path) -> Arrival:
 def parse_key_file(data: bytes, name: str) -> Arrival:
     """Like ``read_key_file``, for the content of a file. ``name`` appears in errors."""
     if data.startswith(_ZIP_START):
-        raise still_packed(name)
+        raise zip_file_error(name)
     data = data[:KEY_BYTES_MAX]
     try:
         return Arrival(parse_secret_file(data))

@@ -138,7 +138,7 @@ def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:
     ]
 
 
-def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[Phrase]:
+def fate_of_circle(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[Phrase]:
     """Return what becomes of a circle. ``name`` is that of its heir, or else of its deputy.
 
     Without a hand-over, a member must *continue* the circle as a new one.

@@ -5,8 +5,8 @@ without them would fork the feed. So it is *guarded*: it asks other peers for th
 publishes nothing until ``GUARD_PEERS_MIN`` of them hold the same newest message. The owner can also
 end the wait, by confirming that the newest message here is their last.
 
-``read_returned`` gathers what the page Publishing and ``lichen identity status`` show about this.
-``newest_own`` describes the newest message so that the owner can recognise it.
+``read_identity_status`` gathers what the page Publishing and ``lichen identity status`` show about
+this. ``newest_own`` describes the newest message so that the owner can recognise it.
 """
 
 import asyncio
@@ -89,7 +89,7 @@ class _OwnBlobs:
         return self._blob_ids
 
 
-async def read_returned(service: "Service", *, decrypts: bool = False) -> IdentityStatus:
+async def read_identity_status(service: "Service", *, decrypts: bool = False) -> IdentityStatus:
     """Return what has come back, and ask peers for the own blobs that have not.
 
     ``decrypts`` adds what is private: the content of an encrypted newest message, and ``unheard``.

@@ -203,7 +203,7 @@ def _similar(word: str) -> list[str]:
     return list(dict.fromkeys([same_start, *close_words] if same_start else close_words))
 
 
-def draw_places() -> list[int]:
+def draw_positions() -> list[int]:
     """Return the positions of three words to ask for, counted from 1."""
     return sorted(secrets.SystemRandom().sample(range(1, COUNT + 1), ASKED_COUNT))
 

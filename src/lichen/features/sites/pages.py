@@ -8,7 +8,7 @@ many messages of the owner's circles are still arriving.
 """
 
 from lichen.appkit.catch_up import needing_circles
-from lichen.features.invites.pages.network import circle_at, circle_path
+from lichen.features.invites.pages.network import circle_path, required_circle_id
 from lichen.features.sites import api, wording
 from lichen.features.sites.service import list_sites
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, everyday
@@ -16,7 +16,7 @@ from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, everyday
 
 async def show_sites(visit: OwnVisit) -> Answer:
     """Show who offers a site, and when this computer last reached each."""
-    circle = await visit.peer.circles.find(circle_at(visit))
+    circle = await visit.peer.circles.find(required_circle_id(visit))
     sites = await list_sites(visit.service, api.ListSites(circle.id))
     data = {
         "title": circle.name,

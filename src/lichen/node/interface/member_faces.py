@@ -30,7 +30,7 @@ from lichen.node.interface.circles import Circles
 from lichen.node.private.groups import Groups
 from lichen.people.faces import Face
 from lichen.people.names import Acquainted, asked_names, ranked_names
-from lichen.people.namesakes import imitations, tell_apart, telling_leaves
+from lichen.people.namesakes import imitations, leaves_on_unique_days, tell_apart
 from lichen.people.network import network_of
 from lichen.people.records import Records
 from lichen.people.rules import Name, believable_ms
@@ -179,7 +179,7 @@ def _former_members(circles: Sequence[Circle], on_page: Collection[FeedId]) -> s
 def _times_of_leaving(circles: Sequence[Circle], feeds: Collection[FeedId]) -> dict[FeedId, float]:
     """Return when some people left, for those who left on a day on which no other of them did."""
     notices = (notice for circle in circles for notice in circle.leaves().values())
-    return telling_leaves(
+    return leaves_on_unique_days(
         {
             notice.author: believable_ms(notice.claimed_ms, notice.received_ms)
             for notice in notices

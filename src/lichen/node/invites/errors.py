@@ -73,7 +73,7 @@ def flaw_error(flaw: Flaw) -> ApiError:
     return ApiError(*_FLAWS[flaw])
 
 
-def needs_of(link: FriendLink) -> str:
+def prerequisite_note(link: FriendLink) -> str:
     """Return a note that a link needs Tor or a common friend; "" if it needs neither.
 
     A link with a room or with an ordinary network address needs neither. One without any host can

@@ -95,7 +95,7 @@ class Candidates:
         """Return whether wanted and stored blobs and group members are disclosed to all peers."""
         return TELL_STRANGERS.read(self._local)
 
-    def set_strangers(self, discloses_to_strangers: bool) -> None:
+    def set_discloses_to_strangers(self, discloses_to_strangers: bool) -> None:
         """Disclose blobs and group members to every peer, or only to chosen ones, such as friends.
 
         This holds now and in later runs.
@@ -173,7 +173,7 @@ class Candidates:
         )
         self._context.shell.deliver(dial_settings)
         if settings.tell_strangers is not None:
-            self.set_strangers(settings.tell_strangers)
+            self.set_discloses_to_strangers(settings.tell_strangers)
         elif self.discloses_to_strangers:
             self._context.shell.deliver(events.DisclosureChanged(tells_all=True))
         if is_online:

@@ -1,6 +1,6 @@
 """The disk quota for blobs (files), and their *eviction*, or deletion, when it is exceeded.
 
-``survey`` gives each blob a ``Kind``, from the messages that link it and from its mark (see
+``classify_blobs`` gives each blob a ``Kind``, from the messages that link it and from its mark (see
 ``PeerBlobs.mark``). Never evicted are pinned blobs, those added here, and those that own messages
 link. Nor are the files of a private message if the owner wrote it, follows its author, or has
 opened the file. Of the rest, those of the people farthest away in the follow graph go first.
@@ -154,7 +154,7 @@ class BlobQuota:
             # The review may have released uploads, or added the members' files.
             quota_bytes = quota_of(context)
             total_bytes = context.store.blobs.total_bytes
-            uses = await asyncio.to_thread(survey, context)
+            uses = await asyncio.to_thread(classify_blobs, context)
             evictable = [use.held for use in uses if not self._is_protected(use)]
             evictable_bytes = sum(held.size for held in evictable)
             protected_bytes = total_bytes - evictable_bytes
@@ -256,7 +256,7 @@ class BlobQuota:
         self._bytes_after_eviction = self._context.store.blobs.total_bytes
 
 
-def survey(context: Context) -> list[BlobUse]:
+def classify_blobs(context: Context) -> list[BlobUse]:
     """Classify all stored blobs. This reads all their links, so call it in a thread.
 
     The views know a blob by its ``link_mark``, a hash of its id, which is unrelated to the mark

@@ -150,7 +150,7 @@ class GroupKeys:
         held = {FIRST_KEY, *memberships.later_keys(group)}
         lacks_key = not held.issuperset((newest, rules.key_of(own)))
         unswitched = tuple(feed for feed in access.members() if rules.key_of(feed) != newest)
-        has_keys_ready = bool(access.keys) and not lacks_key and self._is_read(group)
+        has_keys_ready = bool(access.keys) and not lacks_key and self._is_fully_indexed(group)
         return KeyStatus(
             circle=access.circle.id,
             holders=rules.holders.union(memberships.people(GroupId(group))),
@@ -238,7 +238,7 @@ class GroupKeys:
             old_key, preface = await self._prepare(current, [CIRCLE])
             await self._memberships.caught_up()
             access = await asyncio.to_thread(self._memberships.access.get, group)
-            if not await asyncio.to_thread(self._is_read, group):
+            if not await asyncio.to_thread(self._is_fully_indexed, group):
                 raise _still_indexing()
             if access.circle is None or access.circle.steward != own:
                 raise ApiError("refused", N_("Only the steward of the circle can do this."))
@@ -315,14 +315,14 @@ class GroupKeys:
                     "refused", N_("Only members of the circle can write here."), join_hint
                 )
             # The key may be in a message that is not indexed yet.
-            if not await asyncio.to_thread(self._is_read, group.id):
+            if not await asyncio.to_thread(self._is_fully_indexed, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, join_hint or _LACKS_KEY_HINT)
         expected = _expected_key(access)
         may_be_behind = bool(access.rules.ranges or expected)
         ahead = await asyncio.to_thread(self.ahead, group.id) if may_be_behind else []
         if ahead and is_for_members:
-            if not await asyncio.to_thread(self._is_read, group.id):
+            if not await asyncio.to_thread(self._is_fully_indexed, group.id):
                 raise _still_indexing()
             # An expected key ends the refusal when it arrives. But any member can write a switch,
             # also to a key that never comes.
@@ -334,7 +334,7 @@ class GroupKeys:
         if newest not in held or own_key == newest or is_ahead_of_minutes:
             return held[own_key], []
         # What is not indexed yet may reveal a newer key.
-        if not await asyncio.to_thread(self._is_read, group.id):
+        if not await asyncio.to_thread(self._is_fully_indexed, group.id):
             raise _still_indexing()
         return held[newest], [_letter_without_tips(encode_switch(newest), group, held[own_key])]
 
@@ -392,7 +392,7 @@ class GroupKeys:
                     yield Record(statement, opened.key_hash)
             first = run[-1].sequence + 1
 
-    def _is_read(self, group: str) -> bool:
+    def _is_fully_indexed(self, group: str) -> bool:
         """Return whether the own feed and all older messages are folded with all keys."""
         own_last = self._context.store.log.received(self._context.keyring.id)
         if self._own_indexed_to(group) < own_last:

@@ -430,7 +430,7 @@ class Memberships:
         self._context.keyring.is_shown = self.access.is_shown
         try:
             self._use_all_keys()
-            self.fetched = self._fetched(self.joined())
+            self.fetched = self._feeds_to_fetch(self.joined())
         except StoreError as error:
             # A damaged file is rebuilt, and the keys are found again then.
             log.warning("groups", reason=str(error))
@@ -579,7 +579,7 @@ class Memberships:
             untrusted = self._silenced_feeds(joined) | self._creators_of_invitations(joined)
             return (
                 awaits_feeds,
-                self._fetched(joined),
+                self._feeds_to_fetch(joined),
                 untrusted,
                 self._groups_lacking_feeds(joined),
             )
@@ -596,7 +596,7 @@ class Memberships:
             self._context.shell.deliver(events.FeedsSought(ACCESS, quotas, inf, is_private=True))
         # This can take long, and new members must not wait for it.
         if self._own_contents:  # otherwise the owner has joined no group
-            self._schedule("read", self._read_old)
+            self._schedule("read", self._refold_for_new_keys)
         if lacking_feeds and self._key_holders is None:
             self._key_holders = KeyHolders(self._context, self.refresh)
         if self._key_holders is not None:
@@ -622,7 +622,7 @@ class Memberships:
             if not (context.settings.hosted or self.is_left(group))
         ]
 
-    async def _read_old(self) -> None:
+    async def _refold_for_new_keys(self) -> None:
         """Try each new key on the whole log, once, and refold the messages that it opens."""
         store = self._context.store
         groups, later = await asyncio.to_thread(self._untried)
@@ -664,7 +664,7 @@ class Memberships:
                 feeds.update([*circle.removals.until][:MEMBERS_MAX])
         return feeds
 
-    def _fetched(self, joined: dict[GroupId, Membership]) -> tuple[FeedId, ...]:
+    def _feeds_to_fetch(self, joined: dict[GroupId, Membership]) -> tuple[FeedId, ...]:
         """Return the feeds to replicate: the members, creator and inviter of each group.
 
         Those whom ``KeyHolders`` has found count as members. Groups that were left are skipped.

@@ -102,7 +102,7 @@ from lichen.node.runtime.store_events import StoreEvents
 from lichen.node.runtime.turns import for_member
 from lichen.node.signing.rules import Request
 from lichen.node.values import finish
-from lichen.node.wishes import admit_contents, heed_signing
+from lichen.node.wishes import heed_readers, heed_signing
 from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
@@ -414,7 +414,7 @@ class Service:
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> list[Message]:
         """Like ``publish``, but changes nothing. It is for programs and installed apps."""
-        admit_contents(contents)
+        heed_readers(contents)
         with self.key_guard.publishing(contents) as checked:
             return await self.public_network.publish(checked)
 
@@ -581,10 +581,9 @@ class Service:
         # A member's store is one of many in the process. It gets small caches and few threads, and
         # shares with the others which signatures were found valid.
         is_small = self.settings.hosted is not None
+        format_class: type[ClassicFormat] = ClassicFormat
         if is_small:
             format_class = later("lichen.store.verification.sharing:SharedFormat")
-        else:
-            format_class = ClassicFormat
         self.format = self.context.format = format_class(hmac_key)
         rows = self._private_rows = PrivateRows(has_one_thread=is_small)
         with ExitStack() as opened:

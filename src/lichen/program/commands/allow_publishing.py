@@ -14,7 +14,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.session import Session, is_attended
 from lichen.cli.words import WORDS, _
-from lichen.features.recovery.commands.newest import newest_words, unheard_words
+from lichen.features.recovery.commands.newest import newest_message_lines, unheard_lines
 from lichen.features.recovery.commands.restore_command import MEMBERS_WAIT
 from lichen.node.errors import ApiError
 from lichen.system import shell
@@ -74,8 +74,8 @@ async def _show_newest(session: Session) -> None:
     from lichen.features.recovery.api.comeback import GetIdentityStatus  # noqa: PLC0415
 
     identity = await session.ask(GetIdentityStatus(private=True))
-    warning = unheard_words(identity.unheard) if identity.unheard else []
-    lines = newest_words(identity.newest)
+    warning = unheard_lines(identity.unheard) if identity.unheard else []
+    lines = newest_message_lines(identity.newest)
     if identity.newest:  # to compare with what another program shows
         template = _("It is message number {sequence}, with the id {key}")
         lines.append(template.format(sequence=identity.sequence, key=identity.newest.key))

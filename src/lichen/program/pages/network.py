@@ -12,8 +12,8 @@ from lichen.features.invites.join import joined_in, outcome
 from lichen.features.invites.pages.network import (
     AddressRow,
     address_rows,
-    back_of,
     describe_failure,
+    return_path,
 )
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.features.radio import pages as radio
@@ -175,7 +175,7 @@ def _staged(visit: OwnVisit) -> list[Attendant]:
 
 def _given(visit: OwnVisit) -> list[IssuedLink]:
     """Return all open friend links and the latest others."""
-    latest = enumerate(reversed(FriendLinks.of(visit.service).given.values()))
+    latest = enumerate(reversed(FriendLinks.of(visit.service).issued.values()))
     return [
         link for index, link in latest if index < LINKS_SHOWN_MIN or link.state(visit.now) == "open"
     ]
@@ -253,7 +253,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         list(map(str, visit.service.lan.problems)),
         visit.service.peer_for("").introductions_version(),
         [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],
-        list(FriendLinks.of(visit.service).given.values()),
+        list(FriendLinks.of(visit.service).issued.values()),
         reach.version_of(visit),
         radio.summary(visit),
     )
@@ -285,7 +285,7 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
 async def allow_lan(visit: OwnVisit) -> Answer:
     """Set whether this peer is visible on the local network."""
     await SetLan(visit.form.get("lan", "")).call(OfflineClient(visit.service))
-    return Moved(back_of(visit))
+    return Moved(return_path(visit))
 
 
 async def set_neighbours(visit: OwnVisit) -> Answer:

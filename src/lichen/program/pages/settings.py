@@ -117,7 +117,7 @@ async def _privacy_data(
         "lan_choice": service.lan.choice,
         "strangers": "on" if service.candidates.discloses_to_strangers else "off",
         "uses_pubs": service.candidates.uses_pubs,
-        "proxy": service.route.shown,
+        "proxy": service.route.proxy_address,
         "proxy_problem": problem
         and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
         "proxy_fault": proxy_error,
@@ -134,7 +134,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
     if "lan" in form:
         await SetLan(form["lan"]).call(OfflineClient(service))
     if form.get("strangers") in {"on", "off"}:
-        service.candidates.set_strangers(form["strangers"] == "on")
+        service.candidates.set_discloses_to_strangers(form["strangers"] == "on")
     if "quota" in form:
         quota = form["quota"]
         is_number = quota.isascii() and quota.isdigit() and len(quota) < QUOTA_DIGITS_MAX

@@ -89,7 +89,7 @@ class Reader(Hidden, frozen=True):
         for text, parts in zip(texts, all_parts, strict=True):
             # The line is left to the released grammar, with a lone time such as "7pm" in 24 hours.
             if parts is None:
-                options.append(reader.by_day(text))
+                options.append(reader.time_in_24_hours(text))
                 continue
             options.append(dates.encode_span(self._span(text, parts, order), self.zone))
             notices += doubts.about_date(text, parts, self.zone, self.now_ms, order)

@@ -30,7 +30,7 @@ from lichen.apps.circles.content import Content
 from lichen.apps.circles.departures import last_listing
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
 from lichen.apps.circles.membership import access, delegation, finality, invitations, results
-from lichen.apps.circles.membership.stewardship import is_undone, present
+from lichen.apps.circles.membership.stewardship import is_undone, present_members
 from lichen.apps.circles.membership.wording import EXCLUDED
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
@@ -55,7 +55,7 @@ PEOPLE_PER_INVITATION = 15
 INVITED = "invited"
 """The name of the local setting that lists whom the owner has invited to which circle.
 
-It holds keyed hashes, which reveal neither. ``expected`` looks applicants up in it.
+It holds keyed hashes, which reveal neither. ``expected_applicants`` looks applicants up in it.
 """
 INVITED_MAX = 2_000
 """How many invitations are remembered. Somebody with an older one is admitted by hand."""
@@ -250,7 +250,7 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
         if people:
             # ``waiting`` leaves out blocked people, but a block keeps nobody from following a
             # deputy into a continuation.
-            expected_people = await asyncio.to_thread(expected, peer, circle)
+            expected_people = await asyncio.to_thread(expected_applicants, peer, circle)
             waiting += {*expected_people} & {*people} - {*waiting}
         waiting += [feed for feed in access.declined_unawares(circle) if feed in people]
         if any(feed not in waiting and feed not in circle.members for feed in people):
@@ -322,7 +322,7 @@ async def remove(peer: Peer, request: api.Remove) -> api.Done:
         circles = [circle, *await asyncio.to_thread(_earlier_circles, peer, circle)]
         applicants = circle.applicants()
         removable = [feed for feed in people if feed in applicants or last_listing(circles, feed)]
-        return await record(peer, circle, removals(removable))
+        return await record(peer, circle, removal_entries(removable))
 
 
 async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
@@ -343,7 +343,7 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
         circle = await stewarded(peer, request.circle)
         # ``record`` checks this too, but here its refusal comes before those below.
         await asyncio.to_thread(finality.check_entries, peer, circle, [{"steward": heir}])
-        members = await asyncio.to_thread(present, peer, circle)
+        members = await asyncio.to_thread(present_members, peer, circle)
         # Being listed is not enough: a steward can list anybody, without their consent.
         if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
@@ -393,7 +393,7 @@ async def send_keys(peer: Peer, circle: Circle) -> api.Done:
     return api.Done(circle.id, [*await peer.groups.keys.send(circle.group)])
 
 
-def expected(peer: Peer, circle: Circle) -> list[FeedId]:
+def expected_applicants(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the applicants whom the steward's peer admits without asking its owner.
 
     These are the people whom the owner has invited, and the members of the circle that this one
@@ -439,7 +439,7 @@ def _earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
     return [old, *peer.circles.community(old).before(old)] if old else []
 
 
-def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
+def removal_entries(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
     """Return the entries that remove people, or record that they have left."""
     cause: Content = {"left": True} if have_left else {}
     return [{"remove": [*batch], **cause} for batch in in_batches(people, PEOPLE_PER_ENTRY)]

@@ -32,7 +32,7 @@ from lichen.words import N_
 _FULL = N_("A seat has at most two delegates.")
 
 
-def offered(peer: Peer, parent: Circle) -> list[Circle]:
+def seat_candidates(peer: Peer, parent: Circle) -> list[Circle]:
     """Return the owner's circles for which they could ask for a seat in ``parent``.
 
     A private circle is not offered to a public parent, since its totals could reveal how its

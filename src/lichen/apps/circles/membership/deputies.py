@@ -17,7 +17,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.departures import last_listing
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import actions, finality, pins, results
-from lichen.apps.circles.membership.stewardship import present
+from lichen.apps.circles.membership.stewardship import present_members
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.polls.moves import left_behind
 from lichen.apps.circles.view import folded
@@ -104,7 +104,7 @@ def _own_seat(peer: Peer, old: Circle) -> MsgId | None:
 
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
     """Raise ApiError unless somebody can become the deputy."""
-    if feed == peer.id or feed not in present(peer, circle) or not circle.has_joined(feed):
+    if feed == peer.id or feed not in present_members(peer, circle) or not circle.has_joined(feed):
         raise ApiError("refused", N_("Only another member can become the deputy."))
     # Any member can continue a circle on their own. Naming its founder would turn such a circle
     # into a deputy's continuation, which every member's peer joins.

@@ -94,7 +94,7 @@ def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
         duty = _duty_in(N_("Admit invited people to a circle"), circle)
         replace = partial(replacement.replace, peer, api.Replace(circle.id, feed, linked[feed]))
         yield Step(f"replace {circle.last} {feed}", duty, replace)
-    people = actions.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]
+    people = actions.expected_applicants(peer, circle)[: MEMBERS_MAX - len(circle.members)]
     # A delegate's seat can be refused, so each gets a step that cannot hold up the others.
     batches = [[feed] for feed in people if circle.requests[feed].seat]
     batches.append([feed for feed in people if not circle.requests[feed].seat])
@@ -163,6 +163,6 @@ async def _record_departures(peer: Peer, circle_id: MsgId) -> api.Done:
         excluded = await asyncio.to_thread(access.excluded_members, peer, circle)
         departures = await asyncio.to_thread(_due_leavers, peer, circle)
         leavers = [feed for feed in departures if feed not in excluded]
-        entries = actions.removals(leavers, have_left=True)
-        entries += actions.removals(excluded)
+        entries = actions.removal_entries(leavers, have_left=True)
+        entries += actions.removal_entries(excluded)
         return await actions.record(peer, circle, entries)

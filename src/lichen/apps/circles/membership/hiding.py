@@ -16,7 +16,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import record, stewarded
 from lichen.apps.circles.membership.finality import CONTINUED
-from lichen.apps.circles.membership.stewardship import present
+from lichen.apps.circles.membership.stewardship import present_members
 from lichen.sdk import ApiError, Circle, MsgId, Peer, check_message_id, is_msg_id
 from lichen.words import N_
 
@@ -75,4 +75,4 @@ def hiding_circle(peer: Peer, group: str) -> Circle | None:
     circle = moderating_circle(peer, group)
     if circle is None or peer.circles.is_continued(circle):
         return None
-    return circle if circle.steward in present(peer, circle) else None
+    return circle if circle.steward in present_members(peer, circle) else None

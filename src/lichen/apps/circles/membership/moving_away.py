@@ -24,7 +24,7 @@ from lichen.appkit.own_posts import require_own_feed_indexed, standing_posts
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, finality
 from lichen.apps.circles.membership.leaving import listed_circles
-from lichen.apps.circles.membership.stewardship import followed, is_undone
+from lichen.apps.circles.membership.stewardship import is_undone, joined_continuation
 from lichen.apps.circles.paths import MOVING_AWAY
 from lichen.feed.circles import MEMBER
 from lichen.feed.member_profiles import MemberProfile, encode_profile
@@ -59,7 +59,7 @@ def left_circles(peer: Peer, circle: Circle) -> list[Circle]:
     listed_ids = community.ids
     left = [*community.line]
     for origin in community.origins:
-        is_listed = {origin.id, (followed(peer, origin) or origin).id} <= listed_ids
+        is_listed = {origin.id, (joined_continuation(peer, origin) or origin).id} <= listed_ids
         if is_listed and not finality.needs_heir(peer, origin):
             left.append(origin)
     return left

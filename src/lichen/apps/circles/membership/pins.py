@@ -87,7 +87,7 @@ async def carry_over(peer: Peer, old: Circle, new_id: MsgId) -> api.Done:
         return await record(peer, new, [{"pin": old.pin, **approval}])
 
 
-def offered(peer: Peer, circle: Circle) -> list[Entry]:
+def pinnable_posts(peer: Peer, circle: Circle) -> list[Entry]:
     """Return the newest posts of a circle that could be pinned. Thread-safe."""
     hidden_people = network_of(peer, peer.id).hidden
     message_ids = (

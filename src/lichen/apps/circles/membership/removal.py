@@ -23,7 +23,7 @@ from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions
 from lichen.apps.circles.membership.key_change import refusal_of
-from lichen.apps.circles.membership.wording import joined
+from lichen.apps.circles.membership.wording import join_sentences
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
@@ -131,7 +131,7 @@ async def unsettled(
 def check_settled(matters: Sequence[Phrase]) -> None:
     """Raise an ApiError that lists the open matters, if there are any."""
     if matters:
-        raise ApiError("refused", joined(matters), N_("Settle it first, or add --anyway."))
+        raise ApiError("refused", join_sentences(matters), N_("Settle it first, or add --anyway."))
 
 
 def check_obstacle(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> None:

@@ -20,7 +20,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, MinutesEntry, Peer, network_of, successions
 
 
-def present(peer: Peer, circle: Circle) -> list[FeedId]:
+def present_members(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the members who have left neither the circle nor its group."""
     group = peer.groups.get(circle.group) if circle.group else None
     gone = set(group.former if group else ())
@@ -59,7 +59,7 @@ def has_steward_left(peer: Peer, circle: Circle) -> bool:
     """Return whether the steward has left while other members remain, and need one."""
     if is_undone(peer, circle) or peer.circles.is_continued(circle):
         return False
-    members = present(peer, circle)
+    members = present_members(peer, circle)
     return bool(members) and circle.steward not in members
 
 
@@ -96,7 +96,7 @@ def not_moved(peer: Peer, circle: Circle) -> list[FeedId]:
     ]
 
 
-def followed(peer: Peer, circle: Circle) -> Circle | None:
+def joined_continuation(peer: Peer, circle: Circle) -> Circle | None:
     """Return the latest continuation by a deputy that the owner has joined, or None."""
     if not peer.circles.is_continued(circle):
         return None
@@ -150,7 +150,7 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
     # The parent is not stored here, so the owner has not joined it.
     if parent is None:
         return True
-    parent = followed(peer, parent) or parent
+    parent = joined_continuation(peer, parent) or parent
     request = parent.requests.get(peer.id)
     # The owner has asked for this seat already, or has left the parent.
     has_decided = request is not None and (request.seat == circle.id or not request.is_joined)
@@ -202,7 +202,7 @@ def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
             return []
         if not can_write(peer, circle, peer.id):
             return []
-        leave_notes = [] if peer.id in present(peer, circle) else [Note("undo-left")]
+        leave_notes = [] if peer.id in present_members(peer, circle) else [Note("undo-left")]
         return [Note("undo", deputies), *leave_notes]
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
@@ -210,7 +210,7 @@ def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
 
 
 def _who_continues_notes(peer: Peer, circle: Circle) -> list[Note]:
-    if circle.deputy is not None and circle.deputy in present(peer, circle):
+    if circle.deputy is not None and circle.deputy in present_members(peer, circle):
         return [Note("deputy-continues", [circle.deputy])]
     return [Note("member-continues")]
 

@@ -338,7 +338,7 @@ def closed_first(title: str) -> Phrase:
     )
 
 
-def joined(sentences: Iterable[Phrase]) -> Phrase:
+def join_sentences(sentences: Iterable[Phrase]) -> Phrase:
     """Return one or more sentences as a single text, whose parts are still to be translated."""
     return reduce(_both, sentences)
 

@@ -29,7 +29,7 @@ from lichen.apps.circles.input import (
     default_deadline,
     parse_new_poll,
     parse_people,
-    repeated,
+    poll_to_ask_again,
     with_ranges,
     zone_for,
 )
@@ -221,7 +221,9 @@ async def _initial_fields(visit: Visit) -> dict[str, str]:
     # Only what the asker required beyond the circle's rules is copied.
     old = proposals.without_copied_rules(tally)
     readers = old.statement.readers
-    target_id = circle_id or await asyncio.to_thread(moves.place_again, visit.peer, tally)
+    target_id = circle_id or await asyncio.to_thread(
+        moves.circle_to_ask_again_in, visit.peer, tally
+    )
     target = await visit.peer.circles.find(target_id) if target_id else None
     if target is not None:
         actions.check_readers(old, target, is_chosen=circle_id is not None)
@@ -260,4 +262,4 @@ def _options_again(old: Poll, now_ms: float, *, keeps_shifts: bool) -> list[str]
     """
     if old.kind.traits.fixed_options or (old.kind.traits.has_dates and max(old.times) <= now_ms):
         return []
-    return preview.exact_options(repeated(old, now_ms, keeps_shifts=keeps_shifts))
+    return preview.exact_options(poll_to_ask_again(old, now_ms, keeps_shifts=keeps_shifts))

@@ -162,7 +162,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
         "is_open": is_open,
         "is_member": is_member,
         # False once the owner has joined a continuation. The page then offers no actions.
-        "is_current": not await asyncio.to_thread(stewardship.followed, peer, circle),
+        "is_current": not await asyncio.to_thread(stewardship.joined_continuation, peer, circle),
         "needs_first_step": is_member and is_new and not (details.moves or agenda.request_count),
         # A steward who has left is offered to hand the circle back to this person.
         "predecessor": _predecessor(circle),

@@ -33,7 +33,7 @@ def _paths(peer: Peer, now_ms: float) -> list[str]:
     joined = peer.circles.joined()
     circle_paths = [circle_path(circle.id) for circle in peer.circles.current()[-CIRCLES_MAX:]]
     circle_ids = {None, *(circle.id for circle in joined)}
-    polls = queries.wanted(peer, lists.concerning_owner(peer, "open", now_ms))
+    polls = queries.filter_out_requests(peer, lists.concerning_owner(peer, "open", now_ms))
     poll_ids = (tally.poll.key for tally in polls if tally.poll.circle in circle_ids)
     return [
         # The tab People, which leads to the people of the circle that was opened last.

@@ -160,7 +160,7 @@ async def show_settings(visit: Visit) -> Answer:
     peer = visit.peer
     circle = await circle_at(visit)
     # The owner's other circles, for which the owner could ask for a seat in this one.
-    offered = await asyncio.to_thread(delegation.offered, peer, circle)
+    offered = await asyncio.to_thread(delegation.seat_candidates, peer, circle)
     children = [results.circle_summary(peer, child) for child in offered]
     # This is false once the owner can no longer write there, as after leaving its group.
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)

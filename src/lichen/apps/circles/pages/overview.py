@@ -113,7 +113,7 @@ async def show_polls(visit: Visit) -> Answer:
     def read() -> list[api.PollSummary]:
         if circle is None:
             own = lists.concerning_owner(peer, which, now_ms)
-            tallies = _not_hidden(peer, queries.wanted(peer, own))
+            tallies = _not_hidden(peer, queries.filter_out_requests(peer, own))
         else:
             tallies = lists.in_street(peer, circle, which, now_ms)
         # One more than a page tells whether there is a next one.

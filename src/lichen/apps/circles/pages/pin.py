@@ -24,7 +24,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
     # Wait until the newest posts, edits and deletions are indexed.
     await notices.folded(peer, circle)
-    posts = await asyncio.to_thread(pins.offered, peer, circle)
+    posts = await asyncio.to_thread(pins.pinnable_posts, peer, circle)
     pinned = await asyncio.to_thread(notices.notice_of, peer, circle)
     edited = await asyncio.to_thread(notices.taken_down, peer, circle)
     # The field starts with the pinned text, unless that is behind a content warning.

@@ -305,7 +305,7 @@ def _rights(
 
 
 def _related(peer: Peer, tally: Tally) -> _Related:
-    parent = queries.above(peer, tally)
+    parent = queries.parent_poll(peer, tally)
     return _Related(
         above=parent.poll.key if parent else None,
         copy=_own_copy(peer, tally),

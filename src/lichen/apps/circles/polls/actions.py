@@ -54,7 +54,7 @@ from lichen.apps.circles.input import (
     parse_guest,
     parse_new_poll,
     parse_people,
-    repeated,
+    poll_to_ask_again,
     with_deadline,
     zone_for,
 )
@@ -150,10 +150,10 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     old = replace(proposals.without_copied_rules(tally), title=tally.title, body=tally.body)
     circle_id = request.circle
     if circle_id is None:
-        circle_id = await asyncio.to_thread(moves.place_again, peer, tally)
+        circle_id = await asyncio.to_thread(moves.circle_to_ask_again_in, peer, tally)
     circle = None if circle_id is None else await peer.circles.find(circle_id)
     keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, peer, tally, circle)
-    poll = repeated(old, now, keeps_shifts=keeps_shifts)
+    poll = poll_to_ask_again(old, now, keeps_shifts=keeps_shifts)
     poll = replace(poll, origin=None, replaces=None)
 
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
@@ -406,7 +406,9 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     # closed.
     if circle.continues is not None:
         await folded(peer)
-        if original := await asyncio.to_thread(moves.repeated_by, peer, poll, circle, now_ms()):
+        if original := await asyncio.to_thread(
+            moves.original_of_new_poll, peer, poll, circle, now_ms()
+        ):
             message[content.REPEATS_FIELD] = original
     stored = await peer.circles.publish(message, circle)
     return api.Done(stored.key, [stored.key])
@@ -489,8 +491,8 @@ def _fulfilled_vote(tally: Tally, last: SignedAnswer | None) -> Vote | None:
 
     Only a person's latest answer counts, so that answer has to repeat the pledge.
     """
-    # Before the verdict, ``acting`` only tells who would act so far.
-    if last is None or tally.verdict is None or last not in queries.acting(tally):
+    # Before the verdict, ``acting_answers`` only tells who would act so far.
+    if last is None or tally.verdict is None or last not in queries.acting_answers(tally):
         raise ApiError("refused", N_("You have no part in a pledge that is met."))
     return last.vote
 

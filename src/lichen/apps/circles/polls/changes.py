@@ -37,7 +37,7 @@ from lichen.apps.circles.membership.actions import (
     STILL_INDEXING,
     TRY_LATER,
     record,
-    removals,
+    removal_entries,
     stewarded,
 )
 from lichen.apps.circles.polls.actions import (
@@ -233,7 +233,7 @@ async def _record_departure(peer: Peer, circle_id: MsgId, asker: FeedId) -> None
     """
     circle = await stewarded(peer, circle_id)
     if asker in circle.members:
-        await record(peer, circle, removals([asker], have_left=True))
+        await record(peer, circle, removal_entries([asker], have_left=True))
 
 
 async def _indexed_tally(peer: Peer, poll_id: str) -> Tally:

@@ -25,7 +25,7 @@ from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.input import parse_choices
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
 from lichen.apps.circles.membership.blocks import stopped_by_block, withholding
-from lichen.apps.circles.membership.wording import joined
+from lichen.apps.circles.membership.wording import join_sentences
 from lichen.apps.circles.polls import absences, deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
@@ -85,7 +85,7 @@ async def _check_doubts(peer: Peer, tally: Tally, request: api.ClosePoll) -> Non
         doubts = await asyncio.to_thread(with_remarks, peer, tally, doubts)
     if doubts:
         hint = N_("To close it all the same, add: --anyway")
-        raise ApiError("refused", joined(map(caution, doubts)), hint)
+        raise ApiError("refused", join_sentences(map(caution, doubts)), hint)
 
 
 def check_closer(tally: Tally, own_id: FeedId, now: float) -> None:
@@ -255,7 +255,7 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     """
     if not queries.has_been_steward(copy, peer.id):
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
-    parent = await asyncio.to_thread(queries.above, peer, copy)
+    parent = await asyncio.to_thread(queries.parent_poll, peer, copy)
     if parent is None or parent.verdict is None:
         raise ApiError("refused", N_("The wider circle has no result yet."))
     close_id = parent.close.statement.key if parent.close else None

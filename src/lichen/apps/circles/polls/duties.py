@@ -85,7 +85,7 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     """Yield the step that brings a copy the parent's verdict, or reports its totals there."""
     # A tie is not final: the asker can still settle it, which has to be passed on too.
     is_final = copy.verdict is not None and copy.verdict.name != rules.TIE
-    parent = None if is_final else queries.above(peer, copy)
+    parent = None if is_final else queries.parent_poll(peer, copy)
     if parent is None or parent.circle is None or copy.circle is None:
         return
     copy_id = copy.poll.key

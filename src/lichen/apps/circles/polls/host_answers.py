@@ -14,7 +14,7 @@ from lichen.feed.message import FeedId
 from lichen.sdk import Peer
 
 
-def decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
+def could_decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
     """Return whether the verdict could differ if ``people`` had answered otherwise, or not at all.
 
     A sign-up or a task has no verdict. A poll with an ``origin`` is a copy whose totals a wider
@@ -45,4 +45,4 @@ def deciding_shares(peer: Peer, tally: Tally, poll: api.PollSummary) -> list[api
     for answer in tally.count.answers:
         for host in peer.circles.count_by_host([answer.statement]):
             signed_by.setdefault(host, set()).add(answer.author)
-    return [share for share in poll.hosts if decide_result(tally, signed_by[share.host])]
+    return [share for share in poll.hosts if could_decide_result(tally, signed_by[share.host])]

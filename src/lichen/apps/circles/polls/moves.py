@@ -26,7 +26,7 @@ from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.membership.finality import check_not_undone
-from lichen.apps.circles.membership.stewardship import continued_circles, followed
+from lichen.apps.circles.membership.stewardship import continued_circles, joined_continuation
 from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
@@ -84,7 +84,7 @@ def shown_in(peer: Peer, tally: Tally) -> MsgId | None:
 
     That is its own circle, or the latest continuation of it that the owner has joined.
     """
-    new = followed(peer, tally.circle) if tally.circle else None
+    new = joined_continuation(peer, tally.circle) if tally.circle else None
     return new.id if new else tally.poll.circle
 
 
@@ -123,7 +123,7 @@ def staying(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     return polls + [tally for tally in tasks if board.task_of(tally, now_ms).status in unfinished]
 
 
-def repeated_by(peer: Peer, poll: Poll, circle: Circle, now_ms: float) -> MsgId | None:
+def original_of_new_poll(peer: Peer, poll: Poll, circle: Circle, now_ms: float) -> MsgId | None:
     """Return the id of the open original that ``poll``, about to be asked, would repeat.
 
     None if no earlier circle has an open poll like it. Of several, the closest is taken.
@@ -271,7 +271,7 @@ def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
     return {slot: [*map(name, answers)] for slot, answers in holders.items()}
 
 
-def place_again(peer: Peer, tally: Tally) -> MsgId | None:
+def circle_to_ask_again_in(peer: Peer, tally: Tally) -> MsgId | None:
     """Return the circle in which a poll is asked again by default; None outside circles.
 
     That is the latest circle of its street that the owner has joined. Raises ApiError for an open
@@ -280,8 +280,8 @@ def place_again(peer: Peer, tally: Tally) -> MsgId | None:
     # The poll of an undone continuation goes back to the circle that holds again.
     old = peer.circles.reverted_to(tally.circle) if tally.circle else None
     if old is not None and tally.poll.origin is None:
-        return (followed(peer, old) or old).id
-    new = followed(peer, tally.circle) if tally.circle else None
+        return (joined_continuation(peer, old) or old).id
+    new = joined_continuation(peer, tally.circle) if tally.circle else None
     if new is None:
         return tally.poll.circle
     if _is_copy_in_old_circle(peer, tally):

@@ -97,7 +97,7 @@ def _shortfall_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     if cause is None or cause.author == own_id:
         return
     if own_id == tally.poll.asker or any(
-        answer.author == own_id for answer in queries.acting(tally)
+        answer.author == own_id for answer in queries.acting_answers(tally)
     ):
         yield since(f"short {tally.poll.key}", cause, N_("A pledge that was met has fallen short"))
 
@@ -144,7 +144,7 @@ def _result_news(tally: Tally, own_id: str) -> Iterator[News]:
     outcome = tally.outcome.statement if tally.outcome else None
     decision = outcome if tally.poll.origin else close
     if tally.verdict is not None and decision is not None:
-        if any(answer.author == own_id for answer in queries.acting(tally)):
+        if any(answer.author == own_id for answer in queries.acting_answers(tally)):
             yield since("met", decision, N_("A pledge is met, and you are in it"))
         elif _is_uncounted(tally, own_id):
             yield since("result", decision, N_("A question was closed without your answer"))

@@ -55,7 +55,7 @@ def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
         if tally.state != rules.CHECKED or tally.poll.key in visited:
             return None
         visited.add(tally.poll.key)
-        parent = queries.above(peer, tally)
+        parent = queries.parent_poll(peer, tally)
         if parent is None or not copies.has_totals_of(parent, tally.poll.circle):
             return None
         tally = parent

@@ -62,7 +62,7 @@ def _parent_to_relay(peer: Peer, copy: Tally) -> Tally | None:
     child = copy.circle
     if copy.verdict or copy.withdrawal or not queries.has_been_steward(copy, own_id):
         return None
-    parent = queries.above(peer, copy)
+    parent = queries.parent_poll(peer, copy)
     if child is None or parent is None or parent.circle is None or not child.has_joined(own_id):
         return None
     relays = child.steward == own_id or seats.speaks_for(own_id, child, parent.circle)

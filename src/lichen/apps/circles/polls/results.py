@@ -212,7 +212,7 @@ def _answer_rows(peer: Peer, tally: Tally, dropped: list[SignedAnswer]) -> list[
     circle = tally.circle
     # If the wider circle has closed without this copy's totals, none of its answers was counted.
     counted = set() if seats.is_left_out(peer, tally) else {*map(essence_of, tally.count.answers)}
-    acting = {*map(essence_of, queries.acting(tally))}
+    acting = {*map(essence_of, queries.acting_answers(tally))}
     last_by_person = _last_answers(tally, peer.id, dropped)
     superseded = {
         _person_of(answer): answer

@@ -83,7 +83,7 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
         child_id for feed, child_id in seats.items() if copies.has_reported(tally, feed, child_id)
     }
     asked_ids = {copy.poll.circle for copy in queries.copies_of(peer, tally.poll)}
-    return copies.unseated(tally) + [
+    return copies.unseated_delegates(tally) + [
         feed
         for feed, child_id in seats.items()
         if child_id not in reported_ids
@@ -118,7 +118,7 @@ def is_left_out(peer: Peer, copy: Tally) -> bool:
     """Return whether a wider circle is known to have closed without the totals of a copy."""
     if copy.poll.origin is None or not copy.count.answers:
         return False
-    parent = queries.above(peer, copy)
+    parent = queries.parent_poll(peer, copy)
     if parent is not None and parent.state == CHECKED and is_missing_in(parent, copy):
         return True
     # The parent need not be stored here. The steward who relayed its verdict says so too.
@@ -142,12 +142,12 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         return
     if poll.counts_people and (delegates := unreachable(peer, circle)):
         yield Note("seat-public", delegates)
-    if former := copies.unseated(tally):
+    if former := copies.unseated_delegates(tally):
         yield Note("seat-lost", former)
     if is_left_out(peer, tally):
         yield Note("left-out")
     if poll.origin is not None and tally.verdict is None and circle.steward == peer.id:
-        parent = queries.above(peer, tally)
+        parent = queries.parent_poll(peer, tally)
         # The note advises the steward to ask for the seat. A person can hold only one in a circle,
         # so whoever holds another would lose it by asking.
         if parent is None or parent.circle is None or peer.id not in parent.circle.seats:

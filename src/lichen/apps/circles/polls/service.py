@@ -31,7 +31,7 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
             tallies = lists.in_circle(peer, circle, list_name, now_ms)
         page = lists.page(tallies, start, end)
         # A request is a stranger's poll outside the owner's circles. It is listed, but marked.
-        wanted = page if circle else queries.wanted(peer, page)
+        wanted = page if circle else queries.filter_out_requests(peer, page)
         wanted_ids = {tally.poll.key for tally in wanted}
         summaries = (results.poll_summary(peer, tally, now_ms) for tally in page)
         return [replace(summary, is_request=summary.id not in wanted_ids) for summary in summaries]

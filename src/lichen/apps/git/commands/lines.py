@@ -6,7 +6,7 @@ any others are shown below it. Anybody can write a content, so a member may be m
 wrong type; ``text_in`` then gives "".
 """
 
-from lichen.apps.git.content import HEADS, is_echo, listed, text_in
+from lichen.apps.git.content import HEADS, as_list, is_echo, text_in
 from lichen.apps.git.issues.content import title_of
 from lichen.sdk.cli import Content, NameLookup, _, safe_line
 
@@ -33,7 +33,7 @@ def git_update_line(content: Content, _author: str, _names: NameLookup) -> str:
     if not refs or not isinstance(refs, dict):
         return _("publishes a part of a push")
     names = safe_line(", ".join(name.removeprefix(HEADS) for name in refs), 60)
-    titles = (safe_line(text_in(commit, "title")) for commit in listed(content.get("commits")))
+    titles = (safe_line(text_in(commit, "title")) for commit in as_list(content.get("commits")))
     return "\n".join([_("pushes to {names}").format(names=names), *titles])
 
 

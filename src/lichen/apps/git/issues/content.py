@@ -19,7 +19,7 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from lichen.apps.git.content import HEADS, Content, is_ref_name, listed, text_in
+from lichen.apps.git.content import HEADS, Content, as_list, is_ref_name, text_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
@@ -120,7 +120,7 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
 
 def item_about(issue_id: MsgId, content: Content) -> Content:
     """Return the item with which a message changes an issue; empty if there is none."""
-    for item in listed(content.get("issues")):
+    for item in as_list(content.get("issues")):
         if isinstance(item, dict) and item.get("link") == issue_id:
             return item
     if content.get("issue") == issue_id:  # git-ssb's original schema

@@ -17,7 +17,7 @@ explain why an id was not found. The functions block, and are thread-safe.
 
 from collections.abc import Iterable, Iterator
 
-from lichen.apps.git.content import Content, Message, Repo, listed
+from lichen.apps.git.content import Content, Message, Repo, as_list
 from lichen.apps.git.issues.api import MissingIssue
 from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.repos import queries as repos
@@ -133,7 +133,7 @@ def _references_in(message: Message) -> Iterator[tuple[MsgId, Content]]:
     """Yield each issue that a message answers or changes, with the members that describe it."""
     if is_msg_id(issue_id := message.content.get("issue")):
         yield issue_id, message.content
-    for item in listed(message.content.get("issues")):
+    for item in as_list(message.content.get("issues")):
         if isinstance(item, dict) and is_msg_id(issue_id := item.get("link")):
             yield issue_id, item
 

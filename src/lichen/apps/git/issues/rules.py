@@ -23,7 +23,7 @@ from typing import Literal
 
 import msgspec
 
-from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed, text_in
+from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, as_list, is_sha, text_in
 from lichen.apps.git.issues import content
 from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange, LinePosition, Review, parse_as
 from lichen.apps.git.rules import in_order
@@ -251,7 +251,7 @@ def _ordered(issue_id: MsgId, answers: Iterable[Message]) -> list[Message]:
         # A push can change several issues, so each of its items has links of its own.
         item = content.item_about(issue_id, message.content)
         links = item.get("branch") or message.content.get("branch")
-        after = tuple(link for link in listed(links) if is_msg_id(link))
+        after = tuple(link for link in as_list(links) if is_msg_id(link))
         updates.append(
             Update(message.key, message.author, message.sequence, message.claimed_ms, after=after)
         )

@@ -81,7 +81,7 @@ takes the proposed commits for ones that others have removed.
 """
 
 
-def decides(mirror: Mirror, own_id: FeedId) -> bool:
+def moves_refs_alone(mirror: Mirror, own_id: FeedId) -> bool:
     """Return whether the user's push alone moves a ref: as a maintainer, without a threshold."""
     return own_id in mirror.trust.counted and mirror.trust.threshold == 1
 
@@ -92,7 +92,7 @@ def pushable_refs(mirror: Mirror, own_id: FeedId) -> dict[str, str]:
     If the user's push alone does not move a ref, that is the value which the user pushed last.
     For a maintainer it must still be a proposal, so that git refuses a push that is out of date.
     """
-    if decides(mirror, own_id):
+    if moves_refs_alone(mirror, own_id):
         return mirror.refs
     own_claims = mirror.resolved.pushed.get(own_id, {}).values()
     if own_id in mirror.trust.counted:
@@ -209,9 +209,9 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         if sha != mirror.refs.get(name) and before.get(name) not in {sha, push.refs.get(name)}:
             message = N_("{name} has changed in the meantime.", name=name)
             raise ApiError("refused", message, N_("Fetch, and try again."))
-    # The refs that the user named. ``before_push`` and ``restate`` add others.
+    # The refs that the user named. ``before_push`` and ``restate_conflicts`` add others.
     named_refs = list(push.refs)
-    if decides(mirror, peer.id) and NO_WAIT not in push.options:
+    if moves_refs_alone(mirror, peer.id) and NO_WAIT not in push.options:
         await _check_awaited(peer, push)
     if peer.id in mirror.trust.counted and KEEP_CANCELLED not in push.options:
         await _check_cancelled(push)
@@ -227,9 +227,9 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         _set_head(peer, push, {**before, **push.refs}, current)
     changes_head = push.members.get("head", mirror.head) != mirror.head
     if push.refs or changes_head:
-        push.is_proposal = not decides(mirror, peer.id)
+        push.is_proposal = not moves_refs_alone(mirror, peer.id)
         if push.refs and peer.id in mirror.trust.counted:
-            await restate(push, peer.id)
+            await restate_conflicts(push, peer.id)
         await _send(peer, push)
         await _add_notes(peer, push, named_refs, current)
     for callback in push.callbacks:
@@ -349,7 +349,7 @@ def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
             push.notes.append(note)
 
 
-async def restate(push: Push, own_id: FeedId) -> None:
+async def restate_conflicts(push: Push, own_id: FeedId) -> None:
     """Add to a maintainer's push the refs that settle concurrent pushes, for git-ssb too.
 
     Lichen derives the winner and the ref of the loser from the updates. git-ssb does not, and gets

@@ -23,7 +23,7 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git.content import Content, Refs, Update, listed, mark_of
+from lichen.apps.git.content import Content, Refs, Update, as_list, id_prefix_of
 from lichen.apps.git.limits import LINKS_MAX, MAINTAINERS_MAX
 from lichen.apps.git.repos.actions import addressed
 from lichen.apps.git.repos.mirror import Mirror
@@ -115,7 +115,9 @@ def basis_of(mirror: Mirror, own_id: FeedId, refs: Refs) -> Basis:
     if own_id not in mirror.trust.counted:
         return Basis(tips, needs, after)
     others = [update for update in last_updates if update.author != own_id][-MAINTAINERS_MAX:]
-    return Basis(tips, needs, after, {mark_of(update.author): update.sequence for update in others})
+    return Basis(
+        tips, needs, after, {id_prefix_of(update.author): update.sequence for update in others}
+    )
 
 
 def _reusable_objects(
@@ -288,7 +290,7 @@ def encode_chain(
             raise ApiError("limit", N_("This push does not fit into messages."))
 
     members = dict(push.members)
-    issues = listed(members.pop("issues", None))
+    issues = as_list(members.pop("issues", None))
     head = members.get("head", push.mirror.head)
     # Without a master branch, git-ssb uses the last ref as the default branch.
     names = sorted(push.refs, key=lambda name: (name == head, name))

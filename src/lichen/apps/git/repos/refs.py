@@ -23,7 +23,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.apps.git import rules, values
-from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Update, conflict_base, mark_of
+from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Update, conflict_base, id_prefix_of
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
@@ -99,7 +99,7 @@ class History(msgspec.Struct, frozen=True):
         last_updates = {update.author: update for update in self.updates}
         for update in filter(None, map(last_updates.get, maintainers)):
             for feed in maintainers:
-                lengths[feed] = max(lengths[feed], update.applied.get(mark_of(feed), 0))
+                lengths[feed] = max(lengths[feed], update.applied.get(id_prefix_of(feed), 0))
         return lengths
 
     @property

@@ -16,8 +16,8 @@ The owner's feed orders their lists. A *sequence* is a message's position in its
 - A list with ``owner`` hands the repository over. It is its author's last one, and only the new
   owner's lists that name it in ``follows`` continue it.
 
-``until`` and ``cancel`` name people by ``mark_of``, the start of an id, so that a list fits into a
-message.
+``until`` and ``cancel`` name people by ``id_prefix_of``, the start of an id, so that a list fits
+into a message.
 
 ``read_team`` turns the lists into a ``Team``, which is the same for everybody. ``trust_in`` adds
 the *viewer's* blocks and own list, and gives the ``Trust`` by which refs and issues are decided.
@@ -30,7 +30,7 @@ from typing import Protocol
 import msgspec
 from msgspec.structs import replace
 
-from lichen.apps.git.content import MaintainerList, mark_of
+from lichen.apps.git.content import MaintainerList, id_prefix_of
 from lichen.apps.git.limits import PERIODS_MAX
 from lichen.feed.message import FeedId, MsgId
 
@@ -132,7 +132,7 @@ def _apply_list(team: Team, new_list: MaintainerList) -> None:
     old_people = team.people
     old_threshold = team.threshold
     number = len(team.lists)
-    until = {feed: new_list.until.get(mark_of(feed), 0) for feed in old_people}
+    until = {feed: new_list.until.get(id_prefix_of(feed), 0) for feed in old_people}
     if new_list.owner and new_list.owner != team.owner:
         team.owners[team.owner] = until[team.owner]
         team.owner = new_list.owner
@@ -152,7 +152,7 @@ def _apply_list(team: Team, new_list: MaintainerList) -> None:
     if not new_list.cancel:
         return
     for feed, departure in team.former.items():
-        if (last := new_list.cancel.get(mark_of(feed))) is not None:
+        if (last := new_list.cancel.get(id_prefix_of(feed))) is not None:
             last = min(last, departure.last)
             team.former[feed] = replace(departure, last=last, is_cancelled=True)
 
@@ -296,7 +296,7 @@ def next_list(team: Team, change: Change, received: Callable[[FeedId], int]) -> 
     keeps_people = everybody >= {*team.people}
     # Without a removal, a new threshold or a hand-over, ``until`` would have nothing to preserve.
     if is_from_now and (change.owner or not keeps_threshold or not keeps_people):
-        until = {mark_of(feed): received(feed) for feed in team.people}
+        until = {id_prefix_of(feed): received(feed) for feed in team.people}
     cancel = {**change.cancel}
     # A former maintainer is on no list, so only ``cancel`` can remove them for the whole history.
     if not is_from_now:
@@ -308,7 +308,7 @@ def next_list(team: Team, change: Change, received: Callable[[FeedId], int]) -> 
         checkers=tuple(feed for feed in checkers if feed not in change.remove_checkers),
         until=until,
         cancel={
-            mark_of(feed): last
+            id_prefix_of(feed): last
             for feed, last in cancel.items()
             if _is_new_cancellation(team, feed, last)
         },

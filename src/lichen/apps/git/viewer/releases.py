@@ -15,7 +15,7 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git.content import Content, Message, Repo, is_ref_name, is_sha, listed, text_in
+from lichen.apps.git.content import Content, Message, Repo, as_list, is_ref_name, is_sha, text_in
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import get_message, messages_in
@@ -101,7 +101,7 @@ def releases_of(peer: Peer, mirror: Mirror, skip: int, limit: int) -> list[Relea
 def _parse_release(peer: Peer, message: Message) -> Release:
     """Return the release in a message, without attachments that link no blob."""
     files = []
-    for mention in listed(message.content.get("mentions"))[:FILES_MAX]:
+    for mention in as_list(message.content.get("mentions"))[:FILES_MAX]:
         if isinstance(mention, dict) and is_blob_id(blob := mention.get("link")):
             unbox = text_in(mention.get("query"), "unbox")
             info = file_info(peer.blobs, blob, unbox)

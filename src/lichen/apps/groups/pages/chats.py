@@ -70,7 +70,7 @@ def rows_of(visit: Visit, summaries: Iterable[queries.Summary]) -> list[ChatItem
     for saved in saved_drafts(visit.peer, "group"):
         # A row shows the latest draft of the chat itself, and none from the page of a thread.
         if not saved.place.get("thread"):
-            drafts.setdefault(str(saved.place.get("group")), saved.words)
+            drafts.setdefault(str(saved.place.get("group")), saved.excerpt)
     return [_row(visit, summary, drafts.get(summary.group.info.id, "")) for summary in summaries]
 
 

@@ -29,7 +29,7 @@ from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
 from lichen.apps.market.accounts.rules import Account, Advice, BillTerms, Entry, OpenBill, Statement
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
-from lichen.apps.market.mutes import unheard
+from lichen.apps.market.mutes import ignored_requesters
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer, as_list, cached, is_request_among, network_of
 from lichen.words import N_
@@ -225,7 +225,7 @@ def proposals(peer: Peer) -> list[Proposal]:
     """
     # These values only tell ``cached`` when to read again.
     changes = peer.private.views.changes(AccountsView.name), peer.private.changes()
-    hidden = unheard(peer)
+    hidden = ignored_requesters(peer)
     circles = [circle.id for circle in peer.circles.joined()]
     return cached(peer, _proposals, changes, hidden, circles)
 
@@ -522,7 +522,7 @@ def _asked_of_owner(peer: Peer, account: Account) -> list[Entry]:
 
 def _proposals(peer: Peer) -> list[Proposal]:
     circles = " ".join(circle.id for circle in peer.circles.joined())
-    hidden = unheard(peer)
+    hidden = ignored_requesters(peer)
     rows = _read(peer, _PROPOSED, peer.id, PROPOSALS_MAX, circles)
     # A block hides a person, not the account of a circle.
     return [

@@ -279,7 +279,7 @@ def _parse_due(text: str, now: float) -> date | None:
 
 def _extended_due(deal: Deal, own_id: FeedId, day: date | None) -> date:
     """Return the day of an ``extend``. A lender who names none grants the borrower's request."""
-    day = day or (deal.wish if own_id == deal.terms.giver else None)
+    day = day or (deal.requested_due if own_id == deal.terms.giver else None)
     if day is None or deal.due is None or day <= deal.due:
         raise ApiError("usage", N_("Name a day after {day}.", day=str(deal.due)))
     return day

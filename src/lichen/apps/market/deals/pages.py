@@ -24,7 +24,7 @@ from lichen.apps.market.app import LOANS_PATH, deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.drafts import draft_of, keeping_draft
-from lichen.apps.market.mutes import unheard
+from lichen.apps.market.mutes import ignored_requesters
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
 from lichen.feed.canonical import JsonValue
@@ -196,7 +196,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
     await accounts.folded(peer)
     payments = await asyncio.to_thread(actions.payments_of, peer, deal)
     possible = await asyncio.to_thread(actions.accounts_for, peer, deal)
-    hidden = await asyncio.to_thread(unheard, peer)
+    hidden = await asyncio.to_thread(ignored_requesters, peer)
     return {
         # Showing the page marks the deal as read, which must not change its version.
         "case": replace(case, is_new=False),

@@ -32,7 +32,7 @@ from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import DealTerms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
-from lichen.apps.market.mutes import unheard
+from lichen.apps.market.mutes import ignored_requesters
 from lichen.apps.market.offers.queries import is_encrypted, read_both, read_offers
 from lichen.apps.market.offers.scopes import Scope, all_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
@@ -270,7 +270,7 @@ def my_deals(peer: Peer) -> tuple[Deal, ...]:
     took a step. The menu of every page counts deals, so the result is cached until a view or those
     people change.
     """
-    hidden = unheard(peer)
+    hidden = ignored_requesters(peer)
     changes = peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC)
     return cached(
         peer, _my_deals, changes, hidden, peer.private.views.changes(CircleOffersView.name)
@@ -279,7 +279,7 @@ def my_deals(peer: Peer) -> tuple[Deal, ...]:
 
 def _my_deals(peer: Peer) -> tuple[Deal, ...]:
     offer_ids = [str(offer_id) for (offer_id,) in read_both(peer, _OWN_OFFERS, peer.id)]
-    filters = as_list(unheard(peer)), as_list(peer.known()), as_list(offer_ids)
+    filters = as_list(ignored_requesters(peer)), as_list(peer.known()), as_list(offer_ids)
     deals = [*_select_deals(peer, _WITH_STEP_BY, peer.id)]
     # Deals by known people or about own offers have a limit of their own, so that the other
     # requests of strangers cannot crowd them out.

@@ -100,7 +100,7 @@ class Deal(Struct, frozen=True, rename="camel"):
         return self.state in {"done", "cancelled"}
 
     @property
-    def wish(self) -> date | None:
+    def requested_due(self) -> date | None:
         """Return the later due date that the borrower asks for, if any."""
         days = (step.due for step in self.steps if step.author == self.terms.taker)
         return next((day for day in days if day and self.due and day > self.due), None)

@@ -110,7 +110,7 @@ class Ledger:
         return [*reversed(self._by_date.values())]
 
     @cached_property
-    def latest_first(self) -> list[Bill]:
+    def in_display_order(self) -> list[Bill]:
         """The bills that are not deleted, for display: by date, and within a day by time of entry.
 
         That time is from the authors' clocks, so the plan uses ``newest_first`` instead.

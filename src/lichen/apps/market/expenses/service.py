@@ -23,7 +23,7 @@ async def _list(peer: Peer, request: api.ListBills) -> list[api.BillSummary]:
     book = await books.open_book(peer, request.circle)
 
     def read() -> list[api.BillSummary]:
-        page = book.ledger.latest_first[offset : offset + limit]
+        page = book.ledger.in_display_order[offset : offset + limit]
         return [queries.summary_of(book, bill) for bill in page]
 
     return await asyncio.to_thread(read)

@@ -48,7 +48,7 @@ def usual_currency(book: Book) -> str:
     bill from abroad does not change what the others' bare numbers mean. Repayments are not
     considered.
     """
-    bills = [bill for bill in book.ledger.latest_first if bill.terms.kind == "bill"]
+    bills = [bill for bill in book.ledger.in_display_order if bill.terms.kind == "bill"]
     for bill in bills:
         if book.roster.person_by_key[bill.first.author] == book.owner:
             return bill.terms.unit

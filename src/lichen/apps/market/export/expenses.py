@@ -69,7 +69,7 @@ def encode_expenses(records: Records) -> Iterator[str]:
     yield encode_head(_COLUMNS, records.words)
     for book in records.books:
         names = _distinct_names(book, records.member_names)
-        for bill in book.ledger.latest_first:
+        for bill in book.ledger.in_display_order:
             for cells in _rows_of(book, bill, names):
                 yield encode_row(cells, records.words)
 

@@ -54,7 +54,7 @@ class Draft(msgspec.Struct, frozen=True):
         return cls(draft.word, (*others,), draft.text, draft.answers, draft.since, draft.saved_ms)
 
     @property
-    def words(self) -> str:
+    def excerpt(self) -> str:
         """Return the start of the text, for the list of chats."""
         return chat_words(self.text)
 

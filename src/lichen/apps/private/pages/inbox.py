@@ -110,7 +110,7 @@ def _conversation_rows(
     # Oldest first, so that a conversation ends up with its latest draft.
     for draft in reversed(drafts):
         row = rows.get(draft.others) or ChatItem(path_of(draft.others), "", draft.others, 0)
-        excerpt = draft.words or visit.words.gettext("Attachment")
+        excerpt = draft.excerpt or visit.words.gettext("Attachment")
         rows[draft.others] = replace(row, draft=excerpt, at_ms=max(row.at_ms, draft.saved_ms))
     return [*rows.values()]
 

@@ -146,7 +146,7 @@ async def show_profile(visit: Visit) -> Answer:
     feeds.update(replaced, replaced.values())
     is_blocked_privately = profiles.is_blocked_privately(peer, network, feed)
     # Adding up the storage of a long feed is slow, so that waits for the link "Measure it".
-    is_measured = "measure" in visit.query or profiles.is_quick(peer, feed)
+    is_measured = "measure" in visit.query or profiles.is_quick_to_measure(peer, feed)
     storage = await asyncio.to_thread(profiles.storage_of, peer, feed) if is_measured else None
     return Shown(
         "social/profile.html",
@@ -207,7 +207,7 @@ async def _threads(
     if feed == network.viewer:
         shown_cards = (cards.without_requests(card, visit.peer) for card in page.cards)
         page = msgspec.structs.replace(page, cards=tuple(filter(None, shown_cards)))
-    page = cards.fitted(page)
+    page = cards.cut_to_page_size(page)
     return {"page": page, "likes": await reactions_on(visit, page)}, set(cards.people_of(page))
 
 

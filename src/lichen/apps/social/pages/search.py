@@ -34,7 +34,7 @@ from lichen.apps.social.search.people import (
     ID_LETTERS_MIN,
     channels_beginning,
     members_matching,
-    people_asking_as,
+    people_by_circle_name,
     people_called,
 )
 from lichen.apps.social.search.query import (
@@ -306,7 +306,7 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     people = await asyncio.to_thread(people_called, store, viewer, name, limit=PEOPLE_SHOWN)
     # These names come from requests to join a circle. They are private, so no script gets them.
     if not visit.is_twin:
-        people = await asyncio.to_thread(people_asking_as, store, viewer, name) | people
+        people = await asyncio.to_thread(people_by_circle_name, store, viewer, name) | people
     if len(people) < PEOPLE_SHOWN:
         # Some names have no words in them.
         people = {**people, **await asyncio.to_thread(feeds_named, store, viewer, name)}

@@ -137,7 +137,9 @@ async def _cards(
     before = query_number(visit, "before")
     shows_hidden = "hidden" in visit.query
     query_network = network.showing_all() if shows_hidden else network
-    page = cards.fitted(await asyncio.to_thread(read, before=before, network=query_network))
+    page = cards.cut_to_page_size(
+        await asyncio.to_thread(read, before=before, network=query_network)
+    )
     causes = cards.causes_on(network, page) if shows_hidden else {}
     return {
         "page": page,

@@ -332,7 +332,7 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     return tuple(read_entry(candidates[reply.key]) for reply in in_order[-REPLIES_SHOWN:])
 
 
-def fitted(timeline: Timeline) -> Timeline:
+def cut_to_page_size(timeline: Timeline) -> Timeline:
     """Return the first cards that fit on a web page, at least one; the rest go to the next."""
     size = 0
     for index, card in enumerate(timeline.cards):

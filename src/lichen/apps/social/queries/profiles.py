@@ -339,7 +339,7 @@ _cache: WeakKeyDictionary[Peer, dict[FeedId, _Totals]] = WeakKeyDictionary()
 """The totals that each running peer has measured so far."""
 
 
-def is_quick(peer: Peer, feed: FeedId) -> bool:
+def is_quick_to_measure(peer: Peer, feed: FeedId) -> bool:
     """Return whether so few of a feed's messages are unmeasured that a page can wait.
 
     Otherwise the profile page measures only when it is asked to.

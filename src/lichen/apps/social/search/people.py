@@ -107,7 +107,7 @@ def people_called(
     return dict(ranked[:limit])
 
 
-def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, str]:
+def people_by_circle_name(store: Records, viewer: FeedId, text: str) -> dict[FeedId, str]:
     """Return the people whose name in one of the viewer's circles matches, and their names.
 
     They gave that name when they asked to join, or later. It counts only for somebody who has no

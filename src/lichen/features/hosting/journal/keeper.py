@@ -121,21 +121,21 @@ class JournalKeeper:
         await self._hold.check_marks()
         schedule = self._backups.schedule
         if schedule is None or not self._service.home.is_host or self._backups.obstacle():
-            self._backups.note_disk(None)
+            self._backups.note_journal_problem(None)
             return False
         try:
             with store_errors():
                 has_more_pictures = await self._write(schedule)
         except ApiError as error:
-            self._backups.note_disk(error)
+            self._backups.note_journal_problem(error)
             return False
-        self._backups.note_disk(None)
+        self._backups.note_journal_problem(None)
         return has_more_pictures
 
     async def _round_in_time(self) -> bool:
         """Run a round, and report ``SLOW`` while it takes too long. The round is not cancelled."""
         loop = asyncio.get_running_loop()
-        alarm = loop.call_later(limits.JOURNAL_SLOW_S, self._backups.note_disk, SLOW)
+        alarm = loop.call_later(limits.JOURNAL_SLOW_S, self._backups.note_journal_problem, SLOW)
         try:
             return await self.round()
         finally:

@@ -25,7 +25,7 @@ from lichen.features.hosting.pages.settings import require_tick
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.api import MakePoster, ShowPoster
-from lichen.features.invites.pages.network import circle_named, circle_path
+from lichen.features.invites.pages.network import circle_path, optional_circle_id
 from lichen.features.invites.qr import qr_outline
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -54,7 +54,7 @@ async def show_wifi(visit: OwnVisit, error: ApiError | None) -> Answer:
         "to_trust": status.route_to_trust,
         "trusted": status.trusted_route,
         "wording": wording,
-        "circle": circle_named(visit),
+        "circle": optional_circle_id(visit),
     }
     return shown_form(visit, "web/hosting/wifi.html", data, error)
 
@@ -105,7 +105,7 @@ async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_new_funnel": is_funnel
         and any(problem.check == "untried" for problem in status.problems),
         "status": status,
-        "circle": circle_named(visit),
+        "circle": optional_circle_id(visit),
         "has_joined": visit.query.get("joined") == "room",
         "rooms": [*visit.service.rooms.joined.values()],
         "direct_port": HTTPS_PORT if _may_listen_on(HTTPS_PORT) else HIGH_PORT,
@@ -177,7 +177,7 @@ async def _lead_poster_here(visit: OwnVisit) -> MsgId | None:
     The steward makes a poster if none is open. Otherwise the owner agrees to the present one, or
     without one offers to host.
     """
-    if (circle_id := circle_named(visit)) is None:
+    if (circle_id := optional_circle_id(visit)) is None:
         return None
     client = OfflineClient(visit.service)
     is_steward = (await visit.peer.circles.find(circle_id)).steward == visit.peer.id

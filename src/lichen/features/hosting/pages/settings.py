@@ -15,7 +15,7 @@ from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.standby.notices import streets_to_take
 from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.pages import read_site_form
-from lichen.features.invites.pages.network import circle_named
+from lichen.features.invites.pages.network import optional_circle_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
 from lichen.node.interface.paths import segment_of
@@ -52,7 +52,7 @@ async def show_hosting(
         # The page that answers a form shows neither the confirmation nor the circle of a query.
         "done": None if visit.form else DONE.get(visit.query.get("done", "")),
         "address": status.address,
-        "circle": None if visit.form else circle_named(visit),
+        "circle": None if visit.form else optional_circle_id(visit),
         "members": await api.ListMembers().call(client),
         # Only a private circle, which has a group, can have a host.
         "circles": [{"id": circle.id, "name": circle.name} for circle in joined if circle.group],

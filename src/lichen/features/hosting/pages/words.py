@@ -65,5 +65,5 @@ async def show_or_check(visit: OwnVisit) -> Answer:
             await api.NoteMemberWords(record.feed).call(OfflineClient(visit.service))
             return Moved(f"{paths.WORDS}?checked")
     # After a mistake, the same three positions are asked again.
-    check = {"step": "check", "member": record.name, "places": [*answers] or words.draw_places()}
+    check = {"step": "check", "member": record.name, "places": [*answers] or words.draw_positions()}
     return shown_form(visit, TEMPLATE, check, mistake)

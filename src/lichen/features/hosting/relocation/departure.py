@@ -166,7 +166,7 @@ async def _back_up(service: Service, folder: str | None) -> tuple[Schedule, Path
     assert schedule is not None, "it was just required"
     path = await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), schedule.marker)
     with store_errors():
-        await backups.make_last(schedule)
+        await backups.make_final_backup(schedule)
     return schedule, path
 
 

@@ -150,7 +150,9 @@ async def ask_for_words(visit: SiteVisit) -> Answer:
         return Moved("/account/words")
     answered_positions = list(words.answers_in(visit.form))
     positions = (
-        answered_positions if len(answered_positions) == words.ASKED_COUNT else words.draw_places()
+        answered_positions
+        if len(answered_positions) == words.ASKED_COUNT
+        else words.draw_positions()
     )
     return visit.show("words_check", places=positions)
 

@@ -120,7 +120,7 @@ class Computers:
         # A member who opens the poster needs only the address.
         if await asyncio.to_thread(self._is_joined_member, circle, call.feed):
             return reply
-        why_closed = await self._host.admission.closed_as(circle, poster)
+        why_closed = await self._host.admission.refusal_reason(circle, poster)
         # Somebody who is admitted but has not joined yet still gets the poster, even if it has
         # closed.
         if why_closed and call.feed not in circle.remaining():

@@ -20,7 +20,7 @@ import msgspec
 from lichen.features.hosting import limits
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.invites.posters.helper import Helper
-from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.features.recovery.progress import newest_own, read_identity_status
 from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.hosts import latest
 from lichen.node.errors import ApiError
@@ -184,7 +184,7 @@ async def show_newest(visit: SiteVisit) -> Answer:
         is_asked = member.record.was_left_alone
         return visit.show("used_words", version=version) if is_asked else Moved("/")
     is_behind = member.is_behind()
-    await read_returned(service)  # waits for the views, and asks for the member's own files
+    await read_identity_status(service)  # waits for the views, and asks for the member's own files
     return visit.show(
         "confirm",
         newest=newest_own(service.peer_for(""), decrypts=True),

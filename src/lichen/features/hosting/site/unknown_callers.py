@@ -44,7 +44,7 @@ INVALID = "invalid-messages"
 """The reason for closing the connection of a caller who sends invalid or unrequested messages."""
 
 
-class Places:
+class UnknownCallerSlots:
     """The slots for the unknown callers of one host.
 
     Each network (an IPv4 address or an IPv6 /64) gets only a few, so that one stranger cannot keep

@@ -11,7 +11,7 @@ from lichen.features.hosting import api, paths
 from lichen.features.hosting.standby import notices, wording
 from lichen.features.hosting.wording import WIFI_TERMS
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import circle_at, circle_path
+from lichen.features.invites.pages.network import circle_path, required_circle_id
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, everyday
@@ -22,11 +22,11 @@ async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
 
     If the owner has no web address for phones yet, offer the one on the Wi-Fi.
     """
-    plan = await api.CheckTakeOver(circle_at(visit)).call(OfflineClient(visit.service))
+    plan = await api.CheckTakeOver(required_circle_id(visit)).call(OfflineClient(visit.service))
     data = {
         "plan": plan,
         "needs_name": not await own_name(visit.service),
-        "path": circle_path(circle_at(visit)),
+        "path": circle_path(required_circle_id(visit)),
         "wording": wording,
         "wifi_terms": WIFI_TERMS,
     }
@@ -41,7 +41,7 @@ async def take_over(visit: OwnVisit) -> Answer:
     if "name" in visit.form:
         await client.call("social.introduce", visit.form["name"])
     wifi = api.WifiAddress() if "wifi" in visit.form else None
-    poster = await api.TakeOver(circle_at(visit), wifi=wifi).call(client)
+    poster = await api.TakeOver(required_circle_id(visit), wifi=wifi).call(client)
     # After a deputy's take-over, this is a new circle.
     return Moved(f"{circle_path(MsgId(poster.circle))}/poster")
 

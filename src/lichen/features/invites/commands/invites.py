@@ -299,7 +299,7 @@ async def create_command(
 
     After lichen reach, the ssb: link contains the addresses of this computer, and needs no room.
     """
-    from lichen.node.invites.errors import needs_of  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.errors import prerequisite_note  # noqa: PLC0415 (slow, and not for --help)
 
     request = api.InviteFriend(
         name=name,
@@ -324,7 +324,9 @@ async def create_command(
     if short:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
     # Say so if the link works only through Tor, or through a tunnel on a common friend's computer.
-    elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
+    elif isinstance(parsed := parse_invite(link), FriendLink) and (
+        needs := prerequisite_note(parsed)
+    ):
         out.info(WORDS.translate(needs))
 
 

@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
-from lichen.features.invites.pages.network import circle_at, circle_path, ticked
+from lichen.features.invites.pages.network import circle_path, required_circle_id, ticked
 from lichen.features.invites.posters.wording import WARNINGS, cautions, may_be_known
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -44,7 +44,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
 
     ``?admitted=N`` says how many people the form has just admitted.
     """
-    circle = await visit.peer.circles.find(circle_at(visit))
+    circle = await visit.peer.circles.find(required_circle_id(visit))
     path = circle_path(circle.id)
     if circle.steward != visit.peer.id:
         return Moved(path)
@@ -112,7 +112,7 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     former member. They are not admitted yet, unless the form says ``as-new``. The others are, and
     the steward is then led to the page ``replacement`` for the first of the rest.
     """
-    circle_id = circle_at(visit)
+    circle_id = required_circle_id(visit)
     people = ticked(visit)
     act = visit.form.get("act")
     if act not in {"admit", "decline"}:  # the button "Tick all"

@@ -13,7 +13,7 @@ import asyncio
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
-from lichen.features.invites.pages.network import circle_at, circle_path
+from lichen.features.invites.pages.network import circle_path, required_circle_id
 from lichen.features.invites.pages.waits import waiting_path
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -23,7 +23,7 @@ from lichen.sdk.forms import message_in
 
 async def change_invitation(visit: OwnVisit) -> Answer:
     """Open or end the owner's invitation, and lead to the page where its requests arrive."""
-    circle_id = circle_at(visit)
+    circle_id = required_circle_id(visit)
     request_type = api.EndInvitation if visit.form.get("act") == "end" else api.OpenInvitation
     await request_type(circle_id).call(OfflineClient(visit.service))
     return Moved(f"{circle_path(circle_id)}/requests")

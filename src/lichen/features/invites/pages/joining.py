@@ -28,7 +28,12 @@ from lichen.features.invites.device_invites import (
     permitted_link,
     refuse_wifi_poster,
 )
-from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
+from lichen.features.invites.pages.network import (
+    circle_path,
+    circle_title,
+    optional_circle_id,
+    return_path,
+)
 from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.features.invites.posters.applications import Applications
 from lichen.features.invites.site_calls import ListedAsHostedError
@@ -46,7 +51,7 @@ from lichen.text.lines import clean_line
 
 async def show_join(visit: OwnVisit) -> Answer:
     """Show a link that the browser has passed in, without using it yet, or a pending circle."""
-    if circle_id := circle_named(visit):
+    if circle_id := optional_circle_id(visit):
         return await show_wait(visit, circle_id)
     text = visit.query.get("address", "")
     is_link = isinstance(invites.parse_invite(text), invites.FriendLink | ShortLink)
@@ -71,7 +76,7 @@ async def add_peer(visit: OwnVisit) -> Answer:
 
     With ``circle``, handle the waiting page's buttons instead: edit the request, or stop waiting.
     """
-    if circle_id := circle_named(visit):
+    if circle_id := optional_circle_id(visit):
         if visit.form.get("act") != "edit":
             return await stop_waiting(visit, circle_id)
         application = Applications.of(visit.service).get(circle_id)
@@ -88,7 +93,12 @@ async def add_peer(visit: OwnVisit) -> Answer:
 
 async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
     """Show an invite, ask for confirmation, or use it. ``may_act`` is true for a sent form."""
-    data: dict[str, object] = {"text": text, "back": back_of(visit), "fault": None, "asks": None}
+    data: dict[str, object] = {
+        "text": text,
+        "back": return_path(visit),
+        "fault": None,
+        "asks": None,
+    }
     if not text and not may_act:
         return Shown("web/invites/join.html", data)
     try:
@@ -121,7 +131,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         # If the invite was entered on an app's page, that page may show the error itself.
         for app in visit.service.apps:
             for page in app.pages:
-                if page.retry_invite and page.path == back_of(visit):
+                if page.retry_invite and page.path == return_path(visit):
                     return await page.retry_invite(visit.for_app(app.name), text, error)
         return Shown("web/invites/join.html", data | {"fault": error}, 400)
     return _redirect_after(visit, opened, joined)
@@ -176,7 +186,7 @@ async def _ask_with_poster(visit: OwnVisit, link: invites.FriendLink, short: Sho
         "website": short.website.removeprefix("https://"),
         "earlier": join.application_row(earlier) if earlier else None,
         "was_here": bool(earlier and earlier.request.was_here),
-        "back": back_of(visit),
+        "back": return_path(visit),
         "faces": await visit.peer.faces([]),
         "circle": link.circle,
         "title": await circle_title(visit, link.circle),
@@ -195,7 +205,7 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
     # ``joined`` and ``peer`` make the next page say what has happened.
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
         query |= {"joined": join.notice_kind(invite, joined), "peer": joined.peer}
-    back = back_of(visit)
+    back = return_path(visit)
     # "site": a member has reconnected through their circle's website, so Home has the circle.
     if joined.kind == "site" and back in ("/circles", "/welcome"):
         return Moved("/")

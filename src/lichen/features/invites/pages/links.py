@@ -21,7 +21,7 @@ from lichen.features.invites import api, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, request_notice
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import circle_named, feed_named
+from lichen.features.invites.pages.network import feed_named, optional_circle_id
 from lichen.features.invites.pages.rooms import meeting_places
 from lichen.features.invites.qr import qr_svg
 from lichen.features.invites.service import requests_of
@@ -31,7 +31,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
 from lichen.node.interface.paths import segment_of
-from lichen.node.invites.errors import needs_of
+from lichen.node.invites.errors import prerequisite_note
 from lichen.words import N_
 
 _NO_STORE = {"cache-control": "no-store"}
@@ -40,7 +40,7 @@ _NO_STORE = {"cache-control": "no-store"}
 
 async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the form for a friend link, or explain that there is no place to meet yet."""
-    circle_id = circle_named(visit)
+    circle_id = optional_circle_id(visit)
     circle = await visit.peer.circles.find(circle_id) if circle_id else None
     is_steward = circle is not None and circle.steward == visit.peer.id
     replaced = _replaced_member(visit)
@@ -80,7 +80,7 @@ async def invite_friend(visit: OwnVisit) -> Answer:
         room=meeting_place if meeting_place.startswith("@") else "",
         local=meeting_place == "local",
         direct=meeting_place == "public",
-        circle=circle_named(visit) or "",
+        circle=optional_circle_id(visit) or "",
         # The consent that the friend can read a private circle's earlier messages.
         share_history=bool(visit.form.get("share-history")),
         in_place_of=_replaced_member(visit) or "",
@@ -100,7 +100,7 @@ async def show_link(visit: OwnVisit) -> Answer:
     link = invites.parse_invite(issued.link)
     data = {
         # A note if the link works only through Tor or a common friend.
-        "needs": needs_of(link) if isinstance(link, invites.FriendLink) else "",
+        "needs": prerequisite_note(link) if isinstance(link, invites.FriendLink) else "",
         "requests": rows,
         "given": issued,  # scripts read the page's JSON form by this name, so it stays
         "circle": circle,
@@ -166,7 +166,7 @@ def _link_text(visit: OwnVisit) -> str:
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the requests that were made with short links, to the owner and by the owner."""
     rows = requests_of(visit.service)
-    issued_links = FriendLinks.of(visit.service).given
+    issued_links = FriendLinks.of(visit.service).issued
     data = {
         "requests": rows,
         # The note of the owner's link tells for whom it was meant. Own requests have no link.

@@ -96,7 +96,7 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
         raise ApiError("not-found", N_("This page does not exist.")) from error
 
 
-def back_of(visit: OwnVisit) -> str:
+def return_path(visit: OwnVisit) -> str:
     """Return the page that a form redirects to: ``back`` if allowed, else the Network page."""
     back = visit.form.get("back") or visit.query.get("back", "")
     if visit.peer.host:  # a member whose peer runs at a host has no Network page
@@ -109,7 +109,7 @@ def ticked(visit: OwnVisit) -> list[str]:
     return [value for field, value in visit.form.items() if field.startswith("person-")]
 
 
-def circle_at(visit: OwnVisit) -> MsgId:
+def required_circle_id(visit: OwnVisit) -> MsgId:
     """Return the circle's id from the path, else the query, else the form. Raises ApiError."""
     try:
         return message_of({**visit.form, **visit.query, **visit.path}.get("circle", ""))
@@ -117,12 +117,14 @@ def circle_at(visit: OwnVisit) -> MsgId:
         raise ApiError("not-found", N_("This page does not exist.")) from error
 
 
-def circle_named(visit: OwnVisit) -> MsgId | None:
-    """Return the circle's id as ``circle_at`` does; None unless the query or form has one.
+def optional_circle_id(visit: OwnVisit) -> MsgId | None:
+    """Return the circle's id as ``required_circle_id`` does; None unless the query or form has one.
 
     It is for pages on which a circle is optional. A malformed id raises ApiError all the same.
     """
-    return circle_at(visit) if visit.query.get("circle") or visit.form.get("circle") else None
+    return (
+        required_circle_id(visit) if visit.query.get("circle") or visit.form.get("circle") else None
+    )
 
 
 def circle_path(circle: MsgId) -> str:

@@ -17,7 +17,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import circle_at, circle_path, ticked
+from lichen.features.invites.pages.network import circle_path, required_circle_id, ticked
 from lichen.features.invites.posters import wording
 from lichen.features.invites.posters.service import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg
@@ -74,7 +74,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 async def change_poster(visit: OwnVisit) -> Answer:
     """Handle the page's buttons: make or revoke the poster, offer to help, or choose helpers."""
-    circle_id = circle_at(visit)
+    circle_id = required_circle_id(visit)
     client = OfflineClient(visit.service)
     match visit.form.get("act"):
         case "make":
@@ -129,4 +129,4 @@ async def send_code(visit: OwnVisit) -> Answer:
 
 
 async def _poster(visit: OwnVisit) -> api.PosterRow:
-    return await api.ShowPoster(circle_at(visit)).call(OfflineClient(visit.service))
+    return await api.ShowPoster(required_circle_id(visit)).call(OfflineClient(visit.service))

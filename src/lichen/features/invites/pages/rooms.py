@@ -14,7 +14,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.pages.network import address_rows, circle_named, feed_named
+from lichen.features.invites.pages.network import address_rows, feed_named, optional_circle_id
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -30,7 +30,7 @@ async def show_rooms(visit: OwnVisit) -> Answer:
 
     ``?circle`` names the circle to which the owner is about to invite somebody.
     """
-    circle_id = circle_named(visit)
+    circle_id = optional_circle_id(visit)
     circle = await CircleLinks.of(visit.service).describe(circle_id) if circle_id else None
     return Shown("web/invites/rooms.html", await meeting_places(visit) | {"circle": circle})
 

@@ -35,7 +35,7 @@ _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _INTERVAL_LABELS = {"daily": _("Every day"), "weekly": _("Every week")}
 
 
-def backup_words(status: BackupStatus) -> Iterator[str]:
+def backup_status_lines(status: BackupStatus) -> Iterator[str]:
     """Yield sentences on when the last automatic backup succeeded, and what is wrong.
 
     ``lichen status`` prints them too.
@@ -67,7 +67,7 @@ def _show_status(out: Output, status: BackupStatus) -> None:
         out.info(_("To turn them on: lichen identity backups set FOLDER"))
         return
     schedule_line = f"{_INTERVAL_LABELS[status.every]}: {status.folder}"
-    out.value(status, "\n".join([schedule_line, *backup_words(status)]))
+    out.value(status, "\n".join([schedule_line, *backup_status_lines(status)]))
     out.flush()
     if status.is_same_disk:
         out.warning(WORDS.translate(same_disk_warning()))
@@ -146,7 +146,7 @@ async def back_up_if_due(out: Output, client: "Client") -> None:
         async for record in api.BackUpNow(if_due=True).stream(client):
             if isinstance(record, BackupStatus):
                 if record.is_overdue:
-                    out.alert(" ".join(backup_words(record)))
+                    out.alert(" ".join(backup_status_lines(record)))
             # Only a terminal redraws the line. Anywhere else, each record would add a new one.
             elif out.is_error_tty:
                 out.progress(_("Making the backup…"))

@@ -34,7 +34,7 @@ from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
-from lichen.features.recovery.commands.newest import newest_words
+from lichen.features.recovery.commands.newest import newest_message_lines
 from lichen.features.recovery.commands.restore_command import warn_after_restore
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
 from lichen.node.errors import ApiError
@@ -299,7 +299,7 @@ async def status_command(session: Session) -> None:
     )
     lines = [returned.id, counts]
     if returned.newest:
-        lines += newest_words(returned.newest)
+        lines += newest_message_lines(returned.newest)
     lines += [f"{names.name(peer)}: {_describe_answer(peer, returned)}" for peer in returned.asked]
     lines += [
         f"{names.name(peer)}: {_('does not keep your messages')}" for peer in returned.unaware

@@ -94,7 +94,7 @@ def format_circles(
         heir = heirs.get(circle.id)
         # The heir chosen now, or else the one who has the circle already, or else the deputy.
         successor = heir or circle.heir or circle.deputy
-        fate = texts.fate_of(
+        fate = texts.fate_of_circle(
             circle, names.name(successor) if successor else "", is_chosen=bool(heir)
         )
         lines.append(f"  {_title(circle)}: {' '.join(map(WORDS.translate, fate))}")

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from lichen.features.recovery.api.comeback import NewestMessage, Unheard
 
 
-def newest_words(newest: "NewestMessage | None") -> list[str]:
+def newest_message_lines(newest: "NewestMessage | None") -> list[str]:
     """Return lines that describe the newest own message. None means that there is none here."""
     if newest is None:
         return [_("None of your messages is here.")]
@@ -29,7 +29,7 @@ def newest_words(newest: "NewestMessage | None") -> list[str]:
     ]
 
 
-def unheard_words(unheard: "Unheard") -> list[str]:
+def unheard_lines(unheard: "Unheard") -> list[str]:
     """Return lines that say where own messages may be that the owner does not know of.
 
     Lichen publishes some messages by itself, such as admissions to a circle. The lines name the

@@ -124,7 +124,7 @@ def write_down(session: Session, identity: "Identity", title: str) -> None:
             out.raw(CLEAR_SCREEN)
         out.warning(_("Type these three words from your paper."))
         with hidden_input() as ask:
-            answers = {position: ask(_word_prompt(position)) for position in words.draw_places()}
+            answers = {position: ask(_word_prompt(position)) for position in words.draw_positions()}
         try:
             words.check_answers(identity, answers)
         except ApiError as error:
@@ -151,7 +151,7 @@ async def check_command(session: Session, words_file: Path | None) -> None:
         with hidden_input() as ask:
             words.check_answers(
                 identity,
-                {position: ask(_word_prompt(position)) for position in words.draw_places()},
+                {position: ask(_word_prompt(position)) for position in words.draw_positions()},
             )
     elif (other := ask_identity(session, words_file)).id != identity.id:
         message = _("These words belong to another identity: {id}").format(id=other.id)

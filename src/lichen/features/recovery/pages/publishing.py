@@ -18,7 +18,7 @@ import msgspec
 
 from lichen.api.pause import SENTENCES
 from lichen.features.recovery.api.comeback import IdentityStatus
-from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.features.recovery.progress import newest_own, read_identity_status
 from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -64,7 +64,7 @@ class Comeback(msgspec.Struct, frozen=True):
 
 
 async def _read_comeback(visit: OwnVisit) -> Comeback:
-    returned = await read_returned(visit.service, decrypts=True)
+    returned = await read_identity_status(visit.service, decrypts=True)
     status = visit.peer.status()
     people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
     offered = dict(status.nearby) | returned.pubs

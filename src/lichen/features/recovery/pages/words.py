@@ -52,7 +52,7 @@ async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
     # at random.
     asked_positions = list(words.answers_in(visit.form))
     positions = (
-        asked_positions if len(asked_positions) == words.ASKED_COUNT else words.draw_places()
+        asked_positions if len(asked_positions) == words.ASKED_COUNT else words.draw_positions()
     )
     data = {"places": positions, "fault": error}
     return Shown("web/recovery/words_check.html", data, 400 if error else 200)

@@ -16,7 +16,7 @@ from lichen.features.maintenance.service import restore_result
 from lichen.features.recovery.api.comeback import GetIdentityStatus, IdentityStatus
 from lichen.features.recovery.api.handover import ImportedBackup, ImportIdentity
 from lichen.features.recovery.handover import refuse_if_used
-from lichen.features.recovery.progress import read_returned
+from lichen.features.recovery.progress import read_identity_status
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
 from lichen.store.maintenance.report import Progress
@@ -53,7 +53,7 @@ async def import_identity(
 
 async def identity_status(service: Service, request: GetIdentityStatus) -> IdentityStatus:
     """Return what has come back, and request the missing own blobs."""
-    return await read_returned(service, decrypts=request.private)
+    return await read_identity_status(service, decrypts=request.private)
 
 
 METHODS = own_methods(import_identity, identity_status)

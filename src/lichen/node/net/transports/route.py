@@ -73,7 +73,7 @@ class Route:
         """The links that were dialled through this route."""
 
     @property
-    def shown(self) -> str | None:
+    def proxy_address(self) -> str | None:
         """Return the proxy's address for display, without user name and password; None if unset."""
         if self.proxy is None:
             return None

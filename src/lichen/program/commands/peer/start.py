@@ -283,7 +283,7 @@ async def _introduce(out: Output, service: "Service", *, is_brief: bool) -> None
             "isNewIdentity": service.is_new_identity,
             "lan": service.lan.mode,
             "lanChoice": service.lan.choice,
-            "proxy": service.route.shown,
+            "proxy": service.route.proxy_address,
             "ssbFolder": service.settings.ssb_folder,
             "paused": to_json(pause),
         }
@@ -303,8 +303,8 @@ async def _describe(
         rows += [(_("You are"), service.keyring.id)]
         rows += [(_("Reachable at"), address) for address in addresses[:1]]
         rows += [(_("or at"), address) for address in addresses[1:]]
-    if service.route.shown:
-        rows.append((_("Proxy"), service.route.shown))
+    if service.route.proxy_address:
+        rows.append((_("Proxy"), service.route.proxy_address))
     rows.append((_("Data in"), str(service.home.directory)))
     if service.settings.ssb_folder:
         rows.append(("ssb-server", service.settings.ssb_folder))
@@ -315,7 +315,7 @@ async def _describe(
     if is_brief:
         out.info(_("Press Ctrl-C to stop."))
         return
-    if service.route.shown:
+    if service.route.proxy_address:
         out.info(_("While a proxy is set, you are not announced on the local network."))
     elif not service.lan.is_chosen and service.lan.allows_beeps:
         out.info(_("On the local network, only the members of your private circles recognise you."))

@@ -123,9 +123,9 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
     if publishing := publishing_words(status):
         rows.append((_("publishing"), " ".join(publishing)))
     if status.backups and status.backups.folder:
-        from lichen.features.recovery.commands.backups import backup_words  # noqa: PLC0415
+        from lichen.features.recovery.commands.backups import backup_status_lines  # noqa: PLC0415
 
-        rows.append((_("backup"), " ".join(backup_words(status.backups))))
+        rows.append((_("backup"), " ".join(backup_status_lines(status.backups))))
     if limited := limited_words(status.limited_feeds or ()):
         rows.append((_("disk"), limited))
     if forked := status.forked_feeds:

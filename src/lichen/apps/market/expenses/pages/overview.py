@@ -60,7 +60,7 @@ async def show(visit: Visit) -> Answer:
         return await _show_deleted(visit, book, skip)
 
     def read() -> tuple[dict[str, object], list[FeedId | None]]:
-        all_bills = book.ledger.latest_first
+        all_bills = book.ledger.in_display_order
         listed = all_bills[skip : skip + PAGE_BILLS]
         bills = [queries.summary_of(book, bill) for bill in listed]
         headlines = headlines_of(book)

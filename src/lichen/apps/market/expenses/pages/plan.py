@@ -110,7 +110,7 @@ def _entered_since(peer: Peer, book: Book, since_ms: int, now_ms: float) -> list
     One that is deleted or disputed changes no balance, and gets none.
     """
     cards = []
-    for bill in reversed(book.ledger.latest_first):
+    for bill in reversed(book.ledger.in_display_order):
         payee = queries.payee_of(bill, book)
         if payee and bill.change_for(book.owner) and bill.current.received_ms > since_ms:
             is_own_version = bill.current.author == peer.id
