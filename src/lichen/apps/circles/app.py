@@ -197,7 +197,8 @@ async def _home_part(visit: Visit) -> Shown | None:
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return the owner's circles that depend on the messages of a feed, such as a member's.
 
-    Of a circle and its continuations, ``homes`` has only the one in which the owner writes.
+    Of a circle and its deputies' continuations, ``homes`` has only the one in which the owner
+    writes.
     """
     return [
         Tie(

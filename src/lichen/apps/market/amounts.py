@@ -16,7 +16,8 @@ around the number. It also reads fractions such as ``1/3``. Two rules choose bet
 1. If the text is exactly how Lichen displays an amount in the reader's language, it is that amount.
 2. A reading with more decimal places than the currency's coin gives way to the other one, so
    ``1.250 EUR`` is 1250 euros. But accounts can hold tenths of a cent. So both readings remain if
-   the one in the reader's own notation needs such tenths, as ``3.333 EUR`` does in English.
+   the one in the reader's own notation needs such tenths, as ``3.333 EUR`` does in English. That
+   applies only to currencies that have cents in cash.
 
 If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
 ``docs/reference/input.md`` has examples.

@@ -176,7 +176,7 @@ class Member(Source):
         Joining takes a signature, so this is False while the member may sign nothing.
         """
         ask = self.record.ask
-        # ``OF_MEMBER`` has the reasons that keep a hosted member from signing anything at all.
+        # ``OF_MEMBER`` has the reasons that come from hosting, and stop all of a member's signing.
         return ask is not None and ask.state == "admitted" and self.reason() not in OF_MEMBER
 
     @property

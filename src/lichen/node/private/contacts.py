@@ -1,8 +1,8 @@
 """Private follows and blocks: contact messages encrypted to oneself, as in Manyverse.
 
 They count in this peer's follow graph like public ones; the latest message about a feed wins. Their
-content is held only in memory, so that no view (a table built from the log) and no result of an API
-call can show it. So they are decrypted again at each start, before the peer connects to anybody.
+content is held only in memory, so that no view (a table built from the log) has it. So they are
+decrypted again at each start, before the peer connects to anybody.
 
 Decrypting the whole own feed would be slow, so two things say where they are. private.db lists
 their ``received_no`` (positions in the log), as far as it has *folded* (indexed) the log. An

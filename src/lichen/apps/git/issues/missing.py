@@ -49,7 +49,7 @@ def missing_in(peer: Peer, repo: Repo, kind: str) -> list[MissingIssue]:
     blocked or hidden people are left out.
     """
     trust = repos.trust_of(peer, repo)
-    maintainers = set(trust.ever)  # the present and the former ones
+    maintainers = set(trust.ever)  # the present ones, and former ones whose work still counts
     received_nos = [
         int(str(received_no))
         for feed in maintainers

@@ -75,7 +75,7 @@ class Push(msgspec.Struct):
     is_proposal: bool = False
     """The push does not move the refs by itself."""
     is_echo: bool = False
-    """The owner makes the push with a change of the team, to repeat the work of those who leave.
+    """The owner makes the push with a change of the team, to restate the leavers' refs after it.
 
     It is for git-ssb and Lichen 0.4.0, which do not understand the change. See ``team/echo.py``.
     """

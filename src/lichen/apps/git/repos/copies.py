@@ -96,7 +96,7 @@ def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
             essential[message.author].extend_to(message.sequence)
         for feed, last in trust.owners.items():
             essential[feed].extend_to(last)
-        # ``counted`` are the present maintainers, including the owner.
+        # ``counted`` are the present maintainers and the owner, except blocked people.
         staying = {peer.id, *trust.counted}
         for feed, last in history.known_lengths.items():
             (essential if feed in trust.counted else replaceable)[feed].extend_to(last)
