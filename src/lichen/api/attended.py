@@ -17,8 +17,9 @@ from lichen.words import Phrase
 def find_method(service: Service, name: str) -> Method | None:
     """Return the method with a name, or None if there is none.
 
-    If the name has the prefix ``ATTENDED``, the method refuses to sign the owner's first message,
-    and gives the warning about it as the hint of its error.
+    If the name has the prefix ``ATTENDED``, the method refuses to sign the first message after an
+    identity was restored, imported or copied. The hint of its error is the warning about that
+    message.
     """
     method = service.methods.get(name.removeprefix(ATTENDED))
     if method is None or not name.startswith(ATTENDED):

@@ -88,10 +88,8 @@ def _is_wish(member: str, value: JsonValue) -> bool:
         return value in ("private", "direct")
     if plain_name == PUBLIC:
         return value in _FALSE
-    if plain_name in {
-        "people",
-        "person",
-    }:  # a number is a count, and an object says whom names mention
+    if plain_name in {"people", "person"}:
+        # A number is a count, and an object says whom names mention.
         return isinstance(value, list | str) and _asks(value)
     return (plain_name == DRY_RUN or plain_name in PRIVACY) and _asks(value)
 

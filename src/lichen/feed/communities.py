@@ -45,7 +45,10 @@ class Community(Hidden, frozen=True, kw_only=True):
     """What members see as one circle. It is for showing and warning, and never for counting."""
 
     line: tuple[Circle, ...]
-    """A circle and its continuations by deputies, the latest first."""
+    """A circle and its continuations by deputies, the latest first.
+
+    Each of these circles has this community.
+    """
     undone: tuple[Circle, ...]
     """The continuations that ended when their deputy was removed for good."""
     origins: tuple[Circle, ...]

@@ -134,7 +134,10 @@ class LinkedPoster(Hidden, frozen=True):
 
     until_ms: int
     doors: tuple[FeedId, ...]
-    """The helpers who took requests when the poster was made."""
+    """The helpers who took requests when the poster was made.
+
+    If a host's site gave the link, it is only that host.
+    """
     tag: str
     """The key that checks later helpers; see ``helper_proofs``. Empty for a public circle."""
     id: FeedId | None = None

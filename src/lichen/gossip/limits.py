@@ -58,7 +58,7 @@ EBT_ANSWER_S_MAX = 15.0
 """Without the peer's first notes after this long, feeds are requested one by one instead."""
 
 EBT_NOTES_S_MAX = 600.0
-"""The longest wait for first notes that are arriving: at 1,200 bit/s, 200 feeds take 80 s."""
+"""The longest wait for first notes: at 1,200 bit/s, those of 200 feeds take 80 s."""
 
 EBT_NOTE_S = 1.0
 """The time that one of our first notes may take to reach the peer, which cannot answer before."""
@@ -293,7 +293,10 @@ NEW_NEIGHBOUR_S = 24 * 3600.0
 """Between two unknown peers that replace a link: with 10,000 feeds each costs 1.2 MB of notes."""
 
 TRIAL_S = 3600.0
-"""A new neighbour is the last to lose its slot for this long, so that it can deliver."""
+"""How long an unknown peer that has replaced a link is the last to lose its slot.
+
+That lets it deliver what it has.
+"""
 
 TURN_S = 600.0
 """Between turns of friends and saved addresses that have no slot and brought nothing new."""
@@ -317,7 +320,9 @@ SEARCH_S = 30.0
 """How long more dials are allowed after a mass failure, after sleep and in a new network."""
 
 SEARCH_DIALS_MAX = 48
-"""Concurrent dials during ``SEARCH_S``: they fill all slots if four of five addresses are silent.
+"""Concurrent dials during ``SEARCH_S``.
+
+That is enough to fill all slots if four of five addresses stay silent.
 """
 
 SILENT_S = 1.5

@@ -71,7 +71,7 @@ class Choice(msgspec.Struct, frozen=True):
     peer: FeedId
     address: str
     source: str
-    """One of ``address``, ``invite``, ``lan``, ``room``, ``pub`` and ``called-us``."""
+    """How we met: ``CALLED_US`` or one of the ``FROM_`` constants of ``gossip.events``."""
     why: Why
     is_friend: bool
     carries: int

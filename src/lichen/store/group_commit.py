@@ -18,7 +18,7 @@ sync takes 5 % longer.
 TOGETHER_MAX = 8_000
 """Queued messages that share a transaction in a long log: all that a trusted peer can queue."""
 LOG_PARTS = 50
-"""A transaction holds the log's length divided by this, within the two limits above."""
+"""The log's length divided by this gives ``commit_size``, within the two limits above."""
 SYNC_RATE_MIN = 400
 """Messages a second from which a peer counts as syncing."""
 RATE_S = 5.0

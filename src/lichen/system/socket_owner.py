@@ -19,7 +19,7 @@ from lichen.system import android
 TABLES = Path("/proc/net")
 ROOT = 0
 LOOKS = 2
-"""How often the tables are searched for a connection.
+"""How often the tables are searched for a connection at most.
 
 A line may be missed in a table that changes while it is read, but hardly twice.
 """

@@ -277,9 +277,8 @@ class Lifecycle:
         if entry is not None and entry.source in (FROM_IMPORT, FROM_FRIEND, FROM_SITE):
             entry.source = address.source
         self._save(entry, failures=0)
-        for (
-            announced
-        ) in announced_addresses:  # some announced addresses may be unreachable from here
+        # Some announced addresses may be unreachable from here.
+        for announced in announced_addresses:
             self._schedule.appeared(Address(announced, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
         if session is not None and not session.is_in_process:

@@ -189,9 +189,8 @@ class Neighbours:
         free = self.dialled_max - sum(map(self.takes_place, links))
         loose = [self.is_friend(link.peer) for link in links if self._is_loose(link)]
         fixed_friends = sum(self.is_friend(link.peer) for link in links) - sum(loose)
-        kept_count = min(
-            sum(loose), self._friends_min - fixed_friends
-        )  # one more slot is for turns
+        kept_count = min(sum(loose), self._friends_min - fixed_friends)
+        # One more slot is for turns.
         return max(free, max(limits.CHOSEN_LINKS_MIN, kept_count + 1) - len(loose))
 
     def needs(self) -> Callable[[FeedId], bool]:
@@ -272,9 +271,8 @@ class Neighbours:
             yield from self._improve(candidates, links, now)
 
     def _best(self, pool: list[Entry], cover: Cover) -> Entry:
-        fewest = min(
-            entry.unanswered for entry in pool
-        )  # the first part of a rank, and the cheapest
+        # ``unanswered`` is the first part of a rank, and the cheapest.
+        fewest = min(entry.unanswered for entry in pool)
         likely = (entry for entry in pool if entry.unanswered == fewest)
         return max(likely, key=lambda entry: self.rank(entry, cover))
 

@@ -52,8 +52,7 @@ class AddressStatus(msgspec.Struct, frozen=True):
     address: str
     peer: FeedId
     source: str
-    """Where it came from: ``address`` (the user), ``lan``, ``room``, ``invite``, ``friend``,
-    ``site``."""
+    """Where the address came from: one of the ``FROM_`` constants of ``gossip.events``."""
     autoconnect: bool
     failures: int
     next_at: float | None
@@ -92,7 +91,7 @@ class Entry(msgspec.Struct, eq=False):
     last_error: str | None = None
     trial: Trial = None
     is_owed: bool = False
-    """The peer gets the next turn: it has just come nearby, or its link broke after news."""
+    """The peer gets the next turn: it has just come nearby, or a link with news broke."""
     is_offered: bool = False
     is_pinned: bool = False
     """The user asked for this address in this run."""

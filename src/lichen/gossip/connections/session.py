@@ -50,7 +50,7 @@ class PeerStatus(msgspec.Struct, frozen=True):
     is_client: bool
     """We dialled the peer."""
     source: str
-    """How we met: ``address`` (the user entered it), ``lan`` or ``called-us``."""
+    """How we met: ``CALLED_US`` or one of the ``FROM_`` constants of ``gossip.events``."""
     since_s: float
     replicates_by: str
     """``ebt``, ``history`` (createHistoryStream) or ``nothing`` yet."""

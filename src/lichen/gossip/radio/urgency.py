@@ -9,7 +9,10 @@ from lichen.gossip.radio.shares import Kind, Shares
 from lichen.gossip.radio.track import Offer, Track
 
 FRAMES_MAX = 8
-"""Urgent frames after a feed has grown: three for the new head, and five for lost parts."""
+"""How many frames are urgent after a feed has grown.
+
+That is enough to say the new head three times, and to repeat five lost parts.
+"""
 URGENT_S = 3600.0
 """How long a message counts as new."""
 FEEDS_MAX = 3

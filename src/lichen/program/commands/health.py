@@ -17,7 +17,10 @@ from lichen.program.commands.peer.stop import silent_server_error
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
 STANDBYS_S_MAX = 5
-"""How long a host may take to list its standbys. With ``ANSWER_S_MAX``, within Docker's timeout."""
+"""How long a host may take to list its standbys.
+
+Together with ``ANSWER_S_MAX``, it fits into Docker's timeout.
+"""
 _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNREACHABLE}
 
 

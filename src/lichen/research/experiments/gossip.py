@@ -35,8 +35,7 @@ LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
 FAULTY_ROLES: Final = tuple(role for role in ROLES if role != "old")
 """The roles of faulty peers. A peer without EBT is honest."""
 SETTLE_S: Final = 30.0
-"""The time for links to come up before the first message, and for the last message to get around.
-"""
+"""The wait for links to come up before the first message, and for the last to spread."""
 AWAY_S: Final = 60.0
 """The mean time that a peer stays offline."""
 SHARES: Final = 20

@@ -30,8 +30,9 @@ LOOKS = {
     **{net: index for index, net in enumerate(NETS)},
     **{rule: COLOURS.index(colour) for rule, colour in RULE_COLOURS.items()},
 }
-"""The number to pass to ``look`` for each network and rule, so that it keeps the colour that it has
-in the other plots of the page.
+"""The number to pass to ``look`` for each network and rule.
+
+So each keeps the colour that it has in the other plots of the page.
 """
 LINES_MAX = 10
 """The most lines in a chart.

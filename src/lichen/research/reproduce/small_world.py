@@ -193,8 +193,9 @@ leaves 0.72, and redrawing both ends of links leaves 0.31 but 0.76 at f = 0.15. 
 earlier values.
 """
 CORRECTED = "random, mean degree 4: attack, f = 0.3"
-"""The label of the figure whose earlier value contradicts the exact law, so that the law is its
-reference.
+"""The label of the figure whose earlier value contradicts the exact law.
+
+So the law is its reference.
 """
 BY_LAW = f"{CORRECTED}, by law"
 WITH_SPREAD = (*BROKEN_WHY, CORRECTED)

@@ -19,7 +19,10 @@ RECEIPTS_MAX = 500
 An outbox sends in order, so only its newest item is ever repeated.
 """
 KEPT_MS = 21 * 24 * 3_600_000
-"""The age beyond which a receipt may go: a week longer than a browser repeats an item by itself."""
+"""The age beyond which a receipt is outdated even if there are few.
+
+That is a week longer than a browser repeats an item by itself.
+"""
 _PREFIX = "item "
 
 

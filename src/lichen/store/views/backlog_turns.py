@@ -10,7 +10,7 @@ from collections.abc import Hashable
 BACKLOG_MIN = 3_000
 """A smaller backlog is folded at once, as is whatever a page waits for."""
 TURN_S = 4.0
-"""How long a turn lasts. Then the next store goes on, even if the holder is stuck."""
+"""The longest turn. Then the next store goes on, even if the holder is stuck."""
 POLL_S = 0.2
 WATCHED_S = 10.0
 """How long a store goes first after a person has waited for it. Their page asks again sooner."""

@@ -75,8 +75,8 @@ COMMIT_FILE_BYTES = 16 * 1024 * 1024
 COMMIT_FACTOR_MAX = 6
 """The largest factor by which a transaction grows in a file beyond ``COMMIT_FILE_BYTES``.
 
-The factor is the file's size divided by ``COMMIT_FILE_BYTES``. It multiplies ``COMMIT_ROWS``, and
-its square multiplies ``COMMIT_S``.
+The factor is the size of the file's used pages divided by ``COMMIT_FILE_BYTES``. It multiplies
+``COMMIT_ROWS``, and its square multiplies ``COMMIT_S``.
 
 Keys are hashes, so a commit of a few thousand messages writes nearly every page of their tables. If
 the time ended such a transaction, a slower computer would write more.
