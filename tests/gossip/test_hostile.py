@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 from lichen.feed.message import Reason, Rejected
 from lichen.gossip import effects, events
 from lichen.gossip.exchange.notes import decode_note, encode_note, parse_notes
-from lichen.gossip.exchange.slots import merge_claim
 from lichen.gossip.limits import PENDING_BYTES_HIGH
 from lichen.lab.world.peers import lab_feed_id
 from lichen.wire.events import Answer, BodyType, CallKind, ItemsReceived, SendItems
@@ -85,12 +84,6 @@ def test_notes_round_trip(sequence: int, receives: bool) -> None:
     assert note.sequence == sequence
     assert note.replicates == (sequence >= 0)
     assert note.receives == (receives and sequence >= 0)
-
-
-@given(st.none() | st.integers(-1, 50), st.integers(-1, 50))
-def test_claims(old: int | None, new: int) -> None:
-    expected = new if old in {None, -1} or new <= 0 or (old or 0) > new > 0 else max(old or 0, new)
-    assert merge_claim(old, new) == expected
 
 
 def test_a_million_feeds_are_not_remembered(make_probe: Any) -> None:

@@ -16,11 +16,10 @@ from lichen.gossip.connections.ingest_results import IngestResults
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import Audited, BlobStored
-from lichen.gossip.exchange import ebt
 from lichen.gossip.exchange.blobs import BlobExchange
 from lichen.gossip.exchange.ebt import Ebt
 from lichen.gossip.exchange.history import HistoryServer
-from lichen.gossip.exchange.notes import encode_note
+from lichen.gossip.exchange.notes import Note, encode_note
 from lichen.gossip.exchange.own_feed import OwnFeed
 from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.slots import EbtSession
@@ -252,7 +251,14 @@ def a_note_claims_one_message_too_many(patch: Patch) -> None:
 
 
 def a_lower_claim_is_not_believed(patch: Patch) -> None:
-    patch.setattr(ebt, "merge_claim", lambda old, new: max(-1 if old is None else old, new))
+    receive = Ebt._receive_note
+
+    def keep_higher(self: Ebt, session: EbtSession, feed: Any, note: Note, now: float) -> None:
+        before = session.claims.get(feed, -1)
+        receive(self, session, feed, note, now)
+        session.claims[feed] = max(before, session.claims.get(feed, -1))
+
+    patch.setattr(Ebt, "_receive_note", keep_higher)
 
 
 def what_was_sent_counts_as_received(patch: Patch) -> None:

@@ -22,7 +22,7 @@ from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.selection.fastest import FastestSource
 from lichen.gossip.exchange.selection.mute import unasked_feeds
 from lichen.gossip.exchange.selection.spares import Spares
-from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession, Slot, merge_claim
+from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession, Slot
 from lichen.gossip.exchange.sources import Sources
 from lichen.gossip.limits import (
     COMPARED_FEEDS_MAX,
@@ -240,7 +240,8 @@ class Ebt:
     def _receive_note(self, session: EbtSession, feed: FeedId, note: Note, now: float) -> None:
         sequence = note.sequence if note.replicates and note.sequence >= 0 else -1
         before = session.claims.get(feed, -1)
-        claim = session.claims[feed] = merge_claim(before, sequence)
+        # A lower claim is believed too, since the peer may have lost messages.
+        claim = session.claims[feed] = sequence
         own = self._log.received(feed)
         audited = self._log.audited(feed)
         slot = session.slots.get(feed)

@@ -196,15 +196,3 @@ class EbtSession:
         wants = slot is not None and slot.wants
         self.declined[feed] = encode_note(claim, receives=wants)
         self.note(feed, -1, receives=False)
-
-
-def merge_claim(old: int | None, new: int) -> int:
-    """Return what to believe when a peer claims ``new`` after ``old``.
-
-    A lower number is respected (the peer has lost messages), and -1 replaces and is replaced.
-    """
-    if old is None or old == -1 or new <= 0:
-        return new
-    if old > 0 and new < old:
-        return new
-    return max(old, new)
