@@ -6,13 +6,23 @@ owes or gets back, and links to the circle's expenses. An app has only one part 
 
 While the public network is off, Home is a circle's page and has that row. Otherwise ``app.py``
 calls ``add_expenses_to_home``.
+
+The *owner* is this peer's user, and a *book* is a circle's bills and members. A row sums the
+owner's proposed payments instead of showing the balance. Somebody who has left settles with the
+people they dealt with, so the owner may both pay and get in one currency.
 """
+
+import asyncio
+from decimal import Decimal
 
 from msgspec.structs import replace
 
-from lichen.apps.market.expenses.pages.overview import circle_row, open_rows
+from lichen.apps.market import amounts
+from lichen.apps.market.app import expenses_path
+from lichen.apps.market.expenses import books, queries, signing
+from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.lending import pages as lending
-from lichen.sdk import Circle
+from lichen.sdk import Circle, Words
 from lichen.sdk.web import Shown, Visit, digest_of
 
 
@@ -46,3 +56,46 @@ def _with_rows_above(
     version = digest_of([rows, rest.data.get("version")])
     data = {"expenses": rows, "is_on_home": is_on_home, "rest": rest.template, "version": version}
     return replace(rest, template="market/circle.html", data={**rest.data, **data})
+
+
+async def circle_row(visit: Visit, circle: Circle) -> dict[str, object] | None:
+    """Return the row that leads from a private circle's page to its bills; None without any."""
+    await books.folded(visit.peer)
+    book = await asyncio.to_thread(books.read_book, visit.peer, circle)
+    return await asyncio.to_thread(_row_of, book, visit.words) if book.ledger.bills else None
+
+
+async def open_rows(visit: Visit) -> list[dict[str, object]]:
+    """Return the rows for Home: one for each circle in which the owner pays or gets something."""
+
+    def read() -> list[dict[str, object]]:
+        own_books = books.own_books(visit.peer)
+        # Whoever can enter nothing any more could not get rid of the row.
+        writable = (book for book in own_books if not signing.refusal_to_write(visit.peer, book))
+        rows = (_row_of(book, visit.words) for book in writable)
+        return [row for row in rows if row["pays"] or row["gets"]]
+
+    await books.folded(visit.peer)
+    return await asyncio.to_thread(read)
+
+
+def _row_of(book: Book, words: Words) -> dict[str, object]:
+    """Return a book's row.
+
+    ``pays`` and ``gets`` list the formatted sums of the owner's payments in that direction, one for
+    each currency. Sums of zero are left out.
+    """
+    pays: list[str] = []
+    gets: list[str] = []
+    for unit in book.ledger.units:
+        payments = queries.proposed_payments(book, unit, book.owner)
+        paid = sum(
+            (payment.amount for payment in payments if payment.payer == book.owner), Decimal(0)
+        )
+        received = sum(
+            (payment.amount for payment in payments if payment.payee == book.owner), Decimal(0)
+        )
+        for texts, value in ((pays, paid), (gets, received)):
+            if value:
+                texts.append(amounts.format_money(amounts.Amount(value, unit), words))
+    return {"path": expenses_path(book.home.id), "name": book.home.name, "pays": pays, "gets": gets}

@@ -1,12 +1,11 @@
 """The overview of a circle's expenses: what the owner pays or gets, and the latest bills.
 
-The module also makes the one-line summaries, or *rows*, that lead there from a circle's page and
-from Home (see ``circle_part.py``), and lists the pages that a phone keeps for offline use.
+The module also lists the pages of expenses that a phone keeps for offline use.
 
 The *owner* is this peer's user, and a *book* is a circle's bills and members. The *plan* is the
 payments that make everybody even, for each currency by itself. A *leaver*, who has left the circle,
 settles with the people they dealt with. So the owner may both pay and get in one currency, even at
-a balance of zero, which is why headlines and rows show the plan and not the balance.
+a balance of zero, which is why headlines show the plan and not the balance.
 """
 
 import asyncio
@@ -15,15 +14,14 @@ from decimal import Decimal
 
 from msgspec.structs import replace
 
-from lichen.apps.market import amounts
 from lichen.apps.market.app import expenses_path
-from lichen.apps.market.expenses import books, queries, signing
+from lichen.apps.market.expenses import books, queries
 from lichen.apps.market.expenses.api import BillSummary, Payment
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.cards import is_reduced_for
 from lichen.apps.market.expenses.pages.layout import number_in, render
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import Circle, FeedId, Words
+from lichen.sdk import FeedId
 from lichen.sdk.web import Answer, Visit, message_at
 
 PAGE_BILLS = 30
@@ -139,49 +137,6 @@ def headlines_of(book: Book) -> list[Headline]:
             )
         )
     return headlines
-
-
-async def circle_row(visit: Visit, circle: Circle) -> dict[str, object] | None:
-    """Return the row that leads from a private circle's page to its bills; None without any."""
-    await books.folded(visit.peer)
-    book = await asyncio.to_thread(books.read_book, visit.peer, circle)
-    return await asyncio.to_thread(_row_of, book, visit.words) if book.ledger.bills else None
-
-
-async def open_rows(visit: Visit) -> list[dict[str, object]]:
-    """Return the rows for Home: one for each circle in which the owner pays or gets something."""
-
-    def read() -> list[dict[str, object]]:
-        own_books = books.own_books(visit.peer)
-        # Whoever can enter nothing any more could not get rid of the row.
-        writable = (book for book in own_books if not signing.refusal_to_write(visit.peer, book))
-        rows = (_row_of(book, visit.words) for book in writable)
-        return [row for row in rows if row["pays"] or row["gets"]]
-
-    await books.folded(visit.peer)
-    return await asyncio.to_thread(read)
-
-
-def _row_of(book: Book, words: Words) -> dict[str, object]:
-    """Return a book's row.
-
-    ``pays`` and ``gets`` list the formatted sums of the owner's payments in that direction, one for
-    each currency. Sums of zero are left out.
-    """
-    pays: list[str] = []
-    gets: list[str] = []
-    for unit in book.ledger.units:
-        payments = queries.proposed_payments(book, unit, book.owner)
-        paid = sum(
-            (payment.amount for payment in payments if payment.payer == book.owner), Decimal(0)
-        )
-        received = sum(
-            (payment.amount for payment in payments if payment.payee == book.owner), Decimal(0)
-        )
-        for texts, value in ((pays, paid), (gets, received)):
-            if value:
-                texts.append(amounts.format_money(amounts.Amount(value, unit), words))
-    return {"path": expenses_path(book.home.id), "name": book.home.name, "pays": pays, "gets": gets}
 
 
 async def kept_paths(visit: Visit) -> list[str]:
