@@ -13,9 +13,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.apps.social.queries.channels import channels_beginning
 from lichen.apps.social.search import people as meant
 from lichen.apps.social.search import results, service, view
-from lichen.apps.social.search.people import channels_beginning, people_called, people_meant
+from lichen.apps.social.search.people import people_called, people_meant
 from lichen.apps.social.search.query import InvalidQuery
 from lichen.apps.social.search.service import SearchResult, run_search
 from lichen.apps.social.search.view import SearchView

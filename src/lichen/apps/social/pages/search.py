@@ -28,11 +28,11 @@ import msgspec
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.member_names import private_faces
 from lichen.appkit.successors import old_identities
+from lichen.apps.social.queries.channels import channels_beginning
 from lichen.apps.social.queries.entries import named_by
 from lichen.apps.social.search.chats import SearchedChat, chat_at
 from lichen.apps.social.search.people import (
     ID_LETTERS_MIN,
-    channels_beginning,
     members_matching,
     people_by_circle_name,
     people_called,

@@ -19,8 +19,8 @@ from urllib.parse import quote
 import msgspec
 
 from lichen.appkit.member_names import member_faces
-from lichen.apps.social.queries.channels import shown_channels
-from lichen.apps.social.search.people import channels_beginning, people_called
+from lichen.apps.social.queries.channels import channels_beginning, shown_channels
+from lichen.apps.social.search.people import people_called
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.people import suggestions

@@ -1,5 +1,7 @@
 """Lists channels, the topics such as ``#bread``, for the page Channels and ``social.channels``.
 
+The search and the suggestions find channels here too, by the beginning of their names.
+
 The view ``social_channels`` has the posts of each channel, ``social_channel_names`` the position in
 the log (``received_no``) of its newest post, and ``social_subscriptions`` who subscribes to it.
 ``network`` says which people and words the *viewer*, for whom the list is made, hides.
@@ -12,6 +14,7 @@ import orjson
 
 from lichen.apps.social.api import Channel, Channels
 from lichen.feed.message import FeedId
+from lichen.feed.refs import normalize_channel
 from lichen.people.records import Records
 from lichen.sdk import SocialNetwork, feed_mark
 
@@ -22,6 +25,8 @@ The cursor is the position of a post, so it could not separate the channels that
 """
 POSTS_COUNTED_MAX = 100
 """Posts are counted up to this number, then a list shows "99+"."""
+CHANNELS_MAX = 10
+"""The most channels that ``channels_beginning`` returns."""
 
 
 def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
@@ -54,6 +59,23 @@ def list_channels(store: Records, network: SocialNetwork, before: int | None = N
         ),
         older_before=min(newest_nos.values()) if len(newest_nos) >= PAGE_CHANNELS else None,
     )
+
+
+def channels_beginning(store: Records, text: str) -> list[str]:
+    """Return the channels whose names start with a text, sorted by name."""
+    prefix = normalize_channel(text)
+    found: list[str] = []
+    # A channel has a row for each post. Asking for the next name each time skips those rows.
+    while prefix is not None and len(found) < CHANNELS_MAX:
+        lower_bound = found[-1] if found else prefix
+        ((channel,),) = store.views.read(
+            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (constant SQL)
+            (lower_bound,),
+        )
+        if not isinstance(channel, str) or not channel.startswith(prefix):
+            break
+        found.append(channel)
+    return found
 
 
 def shown_channels(store: Records, network: SocialNetwork, names: Sequence[str]) -> list[Channel]:

@@ -1,4 +1,4 @@
-"""Finds people by name and channels by prefix, for the search and for suggestions.
+"""Finds people by name, for the search and for suggestions.
 
 Anybody can name anybody, in an ``about`` message; here that is a *claim* about its *subject*. The
 full-text index ``search_names`` has every public claim, even outdated ones, by the message's
@@ -18,7 +18,7 @@ from lichen.apps.social.queries.entries import read_numbers
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Query, Term, match_expression, term_of
 from lichen.feed.message import FeedId
-from lichen.feed.refs import is_feed_id, normalize_channel
+from lichen.feed.refs import is_feed_id
 from lichen.people.abouts import parse_about
 from lichen.people.faces import faces
 from lichen.people.names import (
@@ -43,8 +43,6 @@ CLAIMS_AT_ONCE = 50
 """How many of those messages are read at a time, until enough people are found."""
 ID_LETTERS_MIN = 4
 """The shortest text that is tried as the beginning of an id; anything shorter is a word."""
-CHANNELS_MAX = 10
-"""The most channels listed."""
 
 
 def people_meant(store: Records, viewer: FeedId, text: str) -> tuple[FeedId, ...]:
@@ -171,20 +169,3 @@ def _still_named(
         for subject, names in ranked_names(store, network, subjects).items()
         if any(find_terms(name.text, [term]) and answers_to(names, name.text) for name in names)
     }
-
-
-def channels_beginning(store: Records, text: str) -> list[str]:
-    """Return the channels whose names start with a text, sorted by name."""
-    prefix = normalize_channel(text)
-    found: list[str] = []
-    # A channel has a row for each post. Asking for the next name each time skips those rows.
-    while prefix is not None and len(found) < CHANNELS_MAX:
-        lower_bound = found[-1] if found else prefix
-        ((channel,),) = store.views.read(
-            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (constant SQL)
-            (lower_bound,),
-        )
-        if not isinstance(channel, str) or not channel.startswith(prefix):
-            break
-        found.append(channel)
-    return found
