@@ -1,12 +1,11 @@
-"""The page of a circle, and its minutes: the steward's record of members and decisions.
+"""The page of a circle.
 
 While the public network is switched off, the page of one circle is also Home. It has the *agenda*
 (what is next), the polls, and *parts*, which are sections from other apps. A poll is shown from a
 ``Card``, which can take the owner's answer, or else from a summary. Tasks are on the *board*.
 
 A deputy can *continue* a circle as a new one. Members see both as one *street*, or ``community``,
-so the page also lists polls of the earlier circles. Removal *for good* shuts somebody out of a
-private circle by changing its key.
+so the page also lists polls of the earlier circles.
 
 An open page renews itself when ``watch_page`` returns another version than the page has. Scripts
 can fetch a page's data as JSON, which is called its *twin*. They rely on its keys, so these stay,
@@ -18,32 +17,33 @@ import asyncio
 import msgspec
 from msgspec.structs import astuple, replace
 
-from lichen.apps.circles import api, board, lists, minutes, queries
+from lichen.apps.circles import api, board, lists, queries
 from lichen.apps.circles.expiry import has_just_finished
 from lichen.apps.circles.hierarchy import nest
-from lichen.apps.circles.membership import access, results, stewardship
+from lichen.apps.circles.membership import results, stewardship
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
-from lichen.apps.circles.pages.frame import circle_at, current_version, people_in, shown_page
-from lichen.apps.circles.pages.members import by_name
+from lichen.apps.circles.pages.frame import (
+    circle_at,
+    current_version,
+    people_in,
+    people_in_details,
+    shown_page,
+)
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.pages.switcher import Other, chosen_circle, others_of, switcher
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.read_marks import mark_read
-from lichen.apps.circles.view import folded
-from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer, content_of
 from lichen.sdk.web import (
     Answer,
-    Download,
     Shown,
     Visit,
     circle_parts,
     digest_of,
     faces_in,
     message_at,
-    query_number,
 )
 
 CARDS_MAX = 10
@@ -168,7 +168,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
         "predecessor": _predecessor(circle),
         "composers": peer.composers(*composer_places),
     }
-    people = [*_people_in_details(details), *circle.members[:FACES_MAX], *faces_in(parts)]
+    people = [*people_in_details(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
     people += people_in(polls.just_finished)
     if visit.is_twin:
@@ -209,73 +209,6 @@ async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
         "parts": parts,
     }
     return await shown_page(visit, "missing", data, faces_in(parts), 404)
-
-
-async def show_minutes(visit: Visit) -> Answer:
-    """Show the requests to join, the members, and a page of changes and decisions.
-
-    The page has the last rows, or those that precede the position in the query ``before``.
-    """
-    peer = visit.peer
-    version = await current_version(visit)
-    circle = await circle_at(visit)
-    details = await asyncio.to_thread(results.circle_details, peer, circle)
-    before = query_number(visit, "before")
-    start, rows = await asyncio.to_thread(minutes.page_of, peer, circle, before, visit.now * 1000)
-    is_steward = circle.steward == peer.id
-    readers = await asyncio.to_thread(access.outside_readers, peer, circle)
-    invited_or_asking = {*details.invited, *(applicant.feed for applicant in details.applicants)}
-    members = await by_name(peer, circle.remaining())
-    # The steward comes first, and then the deputy.
-    members.sort(key=lambda feed: (feed != circle.steward, feed != circle.deputy))
-    community = await asyncio.to_thread(peer.circles.community, circle)
-    data = {
-        "version": version,
-        "details": details,
-        "members": members,
-        "later_members": community.latest.remaining() if community.after(circle) else [],
-        # The names with which people asked by poster.
-        "asked_names": {} if visit.is_twin else circle.names,
-        "rows": rows,
-        "earlier": start,
-        "is_steward": is_steward,
-        "has_sites": bool(circle.sites()),
-        "has_invited": "invited" in visit.query,
-        "other_readers": [feed for feed in readers if feed not in invited_or_asking],
-        # Those who were invited, but cannot read new messages.
-        "keyless": [feed for feed in details.invited if circle.group and feed not in readers],
-        "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],
-    }
-    people = [
-        *_people_in_details(details),
-        *members,
-        *invited_or_asking,
-        *readers,
-        *_people_in_minutes(rows),
-    ]
-    return await shown_page(visit, "minutes", data, people)
-
-
-async def download_minutes(visit: Visit) -> Answer:
-    """Send the minutes as CSV. A file is passed on, so it lacks the owner's private names.
-
-    A person gets the name that they gave themselves in the circle, or else their public one.
-    """
-    peer = visit.peer
-    now_ms = visit.now * 1000
-    circle = await circle_at(visit)
-    await folded(peer)
-    rows = await asyncio.to_thread(minutes.rows_of, peer, circle, now_ms)
-    faces = await peer.faces(_people_in_minutes(rows))
-    names_in_circle = await asyncio.to_thread(peer.circles.names_in, circle)
-
-    def name(feed: FeedId) -> str:
-        public = faces[feed].public_name if feed in faces else None
-        return names_in_circle.get(feed) or public or f"{feed[:9]}…"
-
-    wording = Wording(visit.words, name)
-    lines = minutes.encode_csv(rows, visit.words, wording, now_ms)
-    return Download((line.encode() for line in lines), "text/csv; charset=utf-8", "minutes.csv")
 
 
 def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Polls:
@@ -325,26 +258,8 @@ def _twin_lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api
     return {name: summaries(peer, tallies, now_ms) for name, tallies in listed.items()}
 
 
-def _removable(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return who is not a member, but has the circle's key, and can be removed for good."""
-    return [] if access.removal_obstacle(peer, circle) else access.other_readers(peer, circle)
-
-
 def _predecessor(circle: Circle) -> FeedId | None:
     """Return who handed the circle to its steward, if they are still a member."""
     hand_over = stewardship.last_hand_over(circle)
     feed = hand_over.statement.author if hand_over else None
     return feed if feed in circle.remaining() else None
-
-
-def _people_in_details(details: api.CircleDetails) -> list[FeedId]:
-    """Return the people whom the head and the notes of a page name, so that they get faces."""
-    people = [details.steward, *(applicant.feed for applicant in details.applicants)]
-    people += [feed for note in details.notes for feed in note.people]
-    people += [feed for seat in details.seats for feed in seat.delegates]
-    people += [details.deputy] if details.deputy else []
-    return people + [move.new.steward for move in details.moves]
-
-
-def _people_in_minutes(rows: list[api.MinutesRow]) -> list[FeedId]:
-    return [feed for row in rows for feed in (row.author, *row.people)]

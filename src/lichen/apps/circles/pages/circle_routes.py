@@ -10,6 +10,7 @@ from lichen.apps.circles.pages import (
     hiding,
     keep,
     members,
+    minutes,
     overview,
     people,
     pin,
@@ -18,7 +19,7 @@ from lichen.apps.circles.pages import (
 )
 from lichen.sdk.web import Page, everyday
 
-_EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
+_EXPORTS = (Page("/circles/{circle}/minutes.csv", minutes.download_minutes),)
 """These work only on the peer's computer, since a phone is lost more easily."""
 PAGES = _EXPORTS + everyday(
     Page("/circles", overview.show),
@@ -28,7 +29,7 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}", circle.show),
     Page("/circles/{circle}", members.act, "POST"),
     Page("/circles/{circle}/questions", overview.show_polls),
-    Page("/circles/{circle}/minutes", circle.show_minutes),
+    Page("/circles/{circle}/minutes", minutes.show_minutes),
     Page("/circles/{circle}/settings", members.show_settings),
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),

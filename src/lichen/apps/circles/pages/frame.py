@@ -178,3 +178,12 @@ def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
             yield from poll.need.people
         if poll.task:
             yield from poll.task.by
+
+
+def people_in_details(details: api.CircleDetails) -> list[FeedId]:
+    """Return the people whom the head and the notes of a page name, so that they get faces."""
+    people = [details.steward, *(applicant.feed for applicant in details.applicants)]
+    people += [feed for note in details.notes for feed in note.people]
+    people += [feed for seat in details.seats for feed in seat.delegates]
+    people += [details.deputy] if details.deputy else []
+    return people + [move.new.steward for move in details.moves]
