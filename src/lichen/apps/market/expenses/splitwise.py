@@ -40,6 +40,7 @@ from lichen.apps.market.expenses.cells import (
     read_rows,
     refusal,
 )
+from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX
 from lichen.feed.texts import TextError, decode_text
 from lichen.sdk import ApiError
 from lichen.text.lines import clean_line, match_key
@@ -47,7 +48,6 @@ from lichen.words import N_, Phrase
 
 SIZE_MAX = 10_000_000
 """The largest file, in bytes or characters. 2,000 bills among 200 people take a quarter of it."""
-NOTE_CHARACTERS_MAX = 100
 
 _HEADERS = ("date", "description", "category", "cost", "currency")
 _PAYMENT_CATEGORIES = frozenset(
