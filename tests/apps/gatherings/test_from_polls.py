@@ -7,7 +7,7 @@ import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
 from lichen.apps.circles import api as circles
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import DAY_MS
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.gatherings import api
 from lichen.apps.gatherings.app import path_of

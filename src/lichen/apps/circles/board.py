@@ -15,13 +15,12 @@ from typing import Final
 
 import msgspec
 
-from lichen.apps.circles.content import SignedAnswer
+from lichen.apps.circles.content import DAY_MS, SignedAnswer, time_of
 from lichen.apps.circles.rules import Tally, latest_answers
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
-DAY_MS: Final = 86_400_000
 HALF_LIFE_MS: Final = 14 * DAY_MS
 CLAIM_MS: Final = 7 * DAY_MS
 """How long "I'll do it" holds unless it is renewed. Then the task is free again."""
@@ -54,15 +53,6 @@ class Task(msgspec.Struct, frozen=True, rename="camel"):
     def rank(self) -> tuple[bool, float]:
         """Return the key that sorts the board: the heaviest first, and done tasks last."""
         return self.status == DONE, -self.weight
-
-
-def time_of(statement: Statement) -> float:
-    """Return the claimed time of a message or the time of its receipt, whichever is earlier.
-
-    So a date in the future gains nothing, and an old message that arrives late is still old. A date
-    before 1970 counts as 0.
-    """
-    return max(0, min(statement.claimed_ms, statement.received_ms))
 
 
 def task_of(tally: Tally, now_ms: float) -> Task:

@@ -20,6 +20,9 @@ that was written after its author was removed for good.
 Content is untrusted. Parsing depends on nothing but the signed messages, so that all peers agree.
 That is why texts and times are read with ``lichen.text.pinned``, which gives the same result on
 every version of Python. The base class ``Hidden`` keeps private texts out of ``repr`` and logs.
+
+``time_of`` dates a message. It is no part of parsing: it also depends on the time of receipt, so
+peers can disagree about it.
 """
 
 import datetime as dt
@@ -64,6 +67,7 @@ MARK_CHARACTERS: Final = 20
 
 Whole ids would make the close of a large circle too long for one message.
 """
+DAY_MS: Final = 86_400_000
 YEARS: Final = range(1971, 3000)
 """A time outside these years is treated as absent. So a parsed time is never 0."""
 _KINDS_BY_TYPE: Final = {kind.traits.details_type: kind for kind in Kind}
@@ -322,6 +326,15 @@ class PollMessages(Hidden, frozen=True):
 def mark_of(key: MsgId) -> str:
     """Return the part of an answer's id that a close lists, which begins after the "%"."""
     return key[1 : 1 + MARK_CHARACTERS]
+
+
+def time_of(statement: Statement) -> float:
+    """Return the claimed time of a message or the time of its receipt, whichever is earlier.
+
+    So a date in the future gains nothing, and an old message that arrives late is still old. A date
+    before 1970 counts as 0.
+    """
+    return max(0, min(statement.claimed_ms, statement.received_ms))
 
 
 def subjects_of(statement: Statement) -> list[JsonValue]:

@@ -23,15 +23,15 @@ from weakref import WeakKeyDictionary
 import msgspec
 from msgspec.structs import replace
 
-from lichen.apps.circles import board, expiry, tallies
-from lichen.apps.circles.content import POLL, POSITION, subjects_of
+from lichen.apps.circles import expiry, tallies
+from lichen.apps.circles.content import DAY_MS, POLL, POSITION, subjects_of, time_of
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import POLLS
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.sdk import Peer, Statement, Statements
 
-MARGIN_MS = board.DAY_MS
+MARGIN_MS = DAY_MS
 """How much longer a poll stays current than ``expiry.py`` says.
 
 So a selection lacks no current poll if the clock goes back a little, and ``queries.py`` can reuse
@@ -85,7 +85,7 @@ class _Selection(msgspec.Struct):
             return
         poll = tally.poll
         if poll.circle is not None and poll.circle in self.places:
-            asked_ms = {**self.latest.get(poll.circle, {}), poll.key: board.time_of(poll.statement)}
+            asked_ms = {**self.latest.get(poll.circle, {}), poll.key: time_of(poll.statement)}
             newest = sorted(asked_ms.items(), key=lambda pair: -pair[1])
             self.latest[poll.circle] = dict(newest[:LATEST_MAX])
 

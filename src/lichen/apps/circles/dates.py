@@ -38,8 +38,7 @@ from lichen.appkit.spans import (
     whole_day,
     with_halves,
 )
-from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Poll, encode_time
+from lichen.apps.circles.content import DAY_MS, Poll, encode_time
 from lichen.sdk import ApiError, Zone, local_zone, parse_zone
 
 __all__ = [

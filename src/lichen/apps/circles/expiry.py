@@ -13,7 +13,7 @@ import math
 from collections.abc import Iterator
 
 from lichen.apps.circles import board
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import DAY_MS, time_of
 from lichen.apps.circles.rules import MET, TIE, Tally
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
@@ -31,9 +31,9 @@ FINISHED_MS = 7 * DAY_MS
 def has_just_finished(tally: Tally, now_ms: float) -> bool:
     """Return whether a poll that is no longer open has ended within ``FINISHED_MS``."""
     ending = tally.close.statement if tally.close else tally.withdrawal
-    ends = [board.time_of(ending) if ending else tally.poll.deadline_ms or 0]
+    ends = [time_of(ending) if ending else tally.poll.deadline_ms or 0]
     if tally.poll.origin and tally.outcome:  # the result of a copy comes days after its close
-        ends.append(board.time_of(tally.outcome.statement))
+        ends.append(time_of(tally.outcome.statement))
     return now_ms - max(ends) < FINISHED_MS
 
 
@@ -43,7 +43,7 @@ def old_from_ms(tally: Tally, own: FeedId) -> float:
         return math.inf
     poll = tally.poll
     statements = [*_statements(tally)]
-    written_ms = max(map(board.time_of, statements))
+    written_ms = max(map(time_of, statements))
     ends = [written_ms, *poll.times, *filter(None, poll.ends)]
     if poll.kind.traits.is_on_board:
         # A task stays until it has faded from the board. The question and each answer weigh at most

@@ -27,8 +27,8 @@ from typing import assert_never
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, currencies, dates, rota, shifts
-from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
+    DAY_MS,
     LINE_CHARACTERS_MAX,
     NUMBER_MAX,
     OPTIONS_MAX,

@@ -20,8 +20,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import groupby, islice
 
-from lichen.apps.circles import board, current, queries, repeats
-from lichen.apps.circles.content import POLL, is_for_board
+from lichen.apps.circles import current, queries, repeats
+from lichen.apps.circles.content import POLL, is_for_board, time_of
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.tallies import versions_of
@@ -102,7 +102,7 @@ def _newest_first(peer: Peer, places: Sequence[str], which: str) -> Iterator[Tal
     """
     order, polls = _filed(peer, places)
     times = {
-        key: board.time_of(poll)
+        key: time_of(poll)
         for key, poll in polls.items()
         if which != "board" or is_for_board(poll.content)
     }

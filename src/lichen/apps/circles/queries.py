@@ -30,13 +30,14 @@ from msgspec.structs import replace
 
 from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.circles import board, copies, current, repeats, rota, rules
-from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import (
+    DAY_MS,
     Poll,
     SignedAnswer,
     mark_of,
     read_poll_messages,
+    time_of,
 )
 from lichen.apps.circles.current import poll_keys
 from lichen.apps.circles.expiry import STALE_MS
@@ -325,7 +326,7 @@ def is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
     if tally.withdrawal or tally.verdict:
         return False
     answer = own_answer(tally, peer.id)
-    is_recent = answer is not None and now_ms - board.time_of(answer.statement) < JUST_ANSWERED_MS
+    is_recent = answer is not None and now_ms - time_of(answer.statement) < JUST_ANSWERED_MS
     return is_recent and not asked_again(peer, tally)
 
 
@@ -546,7 +547,7 @@ def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> l
 
 def newest_first(tally: Tally) -> float:
     """Return the key that sorts polls by the time of asking, the newest first."""
-    return -board.time_of(tally.poll.statement)
+    return -time_of(tally.poll.statement)
 
 
 def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:

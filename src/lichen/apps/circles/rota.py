@@ -20,8 +20,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates
-from lichen.apps.circles.board import DAY_MS, time_of
-from lichen.apps.circles.content import Poll, SignedAnswer, Vote
+from lichen.apps.circles.content import DAY_MS, Poll, SignedAnswer, Vote, time_of
 from lichen.apps.circles.departures import (
     all_departures,
     cause_of,

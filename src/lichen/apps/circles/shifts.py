@@ -18,8 +18,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates
-from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Poll
+from lichen.apps.circles.content import DAY_MS, Poll
 from lichen.apps.circles.dates import Span
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, Zone, span_s

@@ -18,7 +18,7 @@ from contextlib import suppress
 from functools import partial
 
 from lichen.apps.circles import api, dropouts, queries
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import DAY_MS
 from lichen.apps.circles.membership import access, actions, deputies, finality, removal, replacement
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.polls.actions import now_ms

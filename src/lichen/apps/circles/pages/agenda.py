@@ -19,7 +19,7 @@ from collections.abc import Sequence
 import msgspec
 
 from lichen.apps.circles import api, dates, gatherings, queries, rota
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import DAY_MS
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path

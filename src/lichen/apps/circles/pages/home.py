@@ -22,7 +22,8 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
-from lichen.apps.circles import api, board, queries
+from lichen.apps.circles import api, queries
+from lichen.apps.circles.content import time_of
 from lichen.apps.circles.departures import last_departures, removal_from
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.results import circle_summary
@@ -204,7 +205,7 @@ def _rank(now_ms: float, listed: Listed) -> tuple[bool, float, float]:
     """Return a sort key that puts a poll whose deadline has passed after the others."""
     poll = listed.tally.poll
     is_over = queries.is_overdue(poll, now_ms)
-    return is_over, poll.deadline_ms or math.inf, board.time_of(poll.statement)
+    return is_over, poll.deadline_ms or math.inf, time_of(poll.statement)
 
 
 def _section(

@@ -16,10 +16,9 @@ from collections.abc import Collection, Mapping
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import board, queries, rules
+from lichen.apps.circles import queries, rules
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import NUMBER_MAX, SignedAnswer, Vote
+from lichen.apps.circles.content import DAY_MS, NUMBER_MAX, SignedAnswer, Vote, time_of
 from lichen.apps.circles.departures import is_after, unrecorded_leaves
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.rules import Tally
@@ -117,7 +116,7 @@ def _with_absent_host(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
     to_ms = min(deadline_ms or now_ms, now_ms)
     # An absence that ended before the poll was asked or last extended does not count: whoever sets
     # a deadline after the host's return may give people less time.
-    deadline_set_ms = board.time_of(tally.extension or tally.poll.statement)
+    deadline_set_ms = time_of(tally.extension or tally.poll.statement)
     from_ms = int(max(deadline_set_ms, to_ms - LAST_DAYS_MS))
     cut_off_keys = peer.replication.cut_off(peer.hosts(), from_ms / 1000, to_ms / 1000)
     if not cut_off_keys:

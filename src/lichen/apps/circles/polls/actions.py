@@ -30,7 +30,6 @@ from msgspec.structs import replace
 from lichen.appkit.items import NotYetError, pending_item
 from lichen.apps.circles import (
     api,
-    board,
     content,
     pledges,
     proposals,
@@ -39,14 +38,15 @@ from lichen.apps.circles import (
     rules,
     versions,
 )
-from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import (
+    DAY_MS,
     Content,
     Poll,
     Report,
     SignedAnswer,
     Vote,
+    time_of,
 )
 from lichen.apps.circles.input import (
     parse_amount,
@@ -372,7 +372,7 @@ def _is_repeat(tally: Tally, new: SignedAnswer, last: SignedAnswer | None) -> bo
     """Return whether publishing ``new`` would change nothing."""
     if last is None:
         return new.vote is None  # there is nothing to withdraw
-    is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
+    is_fresh = now_ms() - time_of(last.statement) < RECENT_MS
     is_same = replace(new, statement=last.statement) == last
     # The answers to a task fade with age, so giving the same one again renews it.
     is_renewal = tally.poll.kind.traits.is_on_board and not is_fresh

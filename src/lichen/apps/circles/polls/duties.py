@@ -20,8 +20,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from lichen.apps.circles import api, content, copies, pledges, queries, rules
-from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Report, SignedAnswer, Vote
+from lichen.apps.circles.content import DAY_MS, Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import actions, closes, relay, seats
 from lichen.apps.circles.rules import CHECKED, OPEN, REPORTED, Tally

@@ -20,7 +20,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, board, queries, rota
-from lichen.apps.circles.content import Poll, SignedAnswer, Vote
+from lichen.apps.circles.content import Poll, SignedAnswer, Vote, time_of
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.apps.circles.polls import actions, seats
@@ -297,7 +297,7 @@ def is_live_claim(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
     Of the answers to a task, only such a claim is repeated.
     """
     is_taken = rota.slots_of(answer) == {board.STATUSES.index(board.TAKEN)}
-    is_recent = now_ms < board.time_of(answer.statement) + board.CLAIM_MS
+    is_recent = now_ms < time_of(answer.statement) + board.CLAIM_MS
     return is_taken and is_recent and board.task_of(tally, now_ms).status != board.DONE
 
 

@@ -16,7 +16,7 @@ unless it is renewed.
 from collections.abc import Iterator
 
 from lichen.apps.circles import board, pledges, queries, rules
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import DAY_MS
 from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.departures import admitted_after
 from lichen.apps.circles.dropouts import dropped_answers
