@@ -74,6 +74,8 @@ class Link(asyncio.Protocol):
         """The id of the other end, once the handshake has shown it. A dial sets it beforehand."""
         self.address = ""
         """The address that was dialled or that other code has set, or else "IP:PORT"."""
+        self.has_shaken_hands = False
+        """Whether the handshake has succeeded."""
         self.is_lost = False
         """Whether the socket is closed, and the owner has been told."""
         self.is_full = False
@@ -315,6 +317,7 @@ class Link(asyncio.Protocol):
             if isinstance(event, Identified):
                 self._identify(event.peer)
             elif isinstance(event, Ready):
+                self.has_shaken_hands = True
                 if self._timer is not None:
                     self._timer.cancel()
                 self.owner.ready(self)

@@ -88,11 +88,10 @@ class Tunnel(asyncio.Transport):
         self._deliver()
         if reason := self._failure(event):
             self._link.abort(reason)
-        elif self._link.peer is not None and self._link.is_open:
+        elif self._link.peer is not None and self._link.is_open and not self._is_refusal(event):
             self._link.abort("closed-by-peer")
         else:
-            # Let the stack name the step of the handshake at which the caller has hung up. An open
-            # link that we have dialled does not get here, since its ``peer`` is set from the start.
+            # Let the stack name the step of the handshake at which the other end has hung up.
             self._link.eof_received()
         self.close()
 
@@ -102,6 +101,14 @@ class Tunnel(asyncio.Transport):
             return ROOM_AWAY
         # A call that ends before any byte has come back was not passed on by the room.
         return NOT_IN_ROOM if self._link.is_client and not self._has_received else ""
+
+    def _is_refusal(self, event: MuxrpcEvent | None) -> bool:
+        """Return whether the peer whom we dial has itself hung up during the handshake.
+
+        If it has only lost its connection to the room, the room ends the call with an error.
+        """
+        is_orderly = isinstance(event, CallEnded) and event.error is None
+        return is_orderly and self._link.is_client and not self._link.has_shaken_hands
 
     def _deliver(self) -> None:
         """Pass the buffered bytes on unless paused. Pause the carrier while too many remain."""
@@ -187,6 +194,11 @@ class IntroducedTunnel(Tunnel):
         if event is None:
             return AWAY
         return UNKNOWN if super()._failure(event) else ""  # the introducer's "not in the room"
+
+    def _is_refusal(self, event: MuxrpcEvent | None) -> bool:
+        # An introducer passes on only friends, and guests whose link the peer knows. So a hang-up
+        # does not mean that the caller has to be followed, or that the link is used up.
+        return False
 
     def _deliver(self) -> None:
         super()._deliver()
