@@ -325,7 +325,7 @@ def test_much_that_may_not_be_shown_is_looked_through_in_steps(
         say(bert, day, "stone")
     viewer.receive(anna, bert)
     viewer.relate("block", bert)
-    monkeypatch.setattr(results, "_numbers_listed", lambda _feeds: "[-1]")
+    monkeypatch.setattr(results, "_author_numbers_json", lambda _feeds: "[-1]")
     steps = list(pages(viewer, "stone", 10))
     assert len(steps) > 1
     assert joined(steps) == [key]

@@ -288,6 +288,6 @@ def test_cycles_and_self_references_lose_nothing() -> None:
     itself = stored({"type": "post", "root": ELSEWHERE, "branch": ELSEWHERE})
     own = read_entry(itself)
     other = read_entry(msgspec.structs.replace(itself, key=NOWHERE))
-    ordered = threads._in_order([own, other])
+    ordered = threads._in_reading_order([own, other])
     assert {entry.key for entry in ordered} == {NOWHERE, ELSEWHERE}
-    assert threads._outer(own) is None
+    assert threads._outer_thread(own) is None

@@ -58,7 +58,7 @@ async def test_only_a_change_of_members_has_them_read_again(
     async with open_peer("ada") as ada:
         group = await ada.groups.create(feeds=PEOPLE[:size])
         await settle(ada)
-        accounts = gaps._version(ada.peer_for("market"))
+        accounts = gaps._inputs_version(ada.peer_for("market"))
         readings.clear()
         for content in (
             {"type": "post", "text": "Hello"},
@@ -68,7 +68,7 @@ async def test_only_a_change_of_members_has_them_read_again(
             await ada.groups.publish(content, group.id)
             await settle(ada)
         assert not readings
-        assert gaps._version(ada.peer_for("market")) == accounts
+        assert gaps._inputs_version(ada.peer_for("market")) == accounts
         await ada.groups.invite(group.id, [NEWCOMER])
         await settle(ada)
         assert readings.keys() == {"groups", "circles"}
