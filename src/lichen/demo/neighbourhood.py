@@ -30,7 +30,7 @@ from lichen.node.interface.requests import Request
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.people.abouts import encode_follow, encode_profile
 from lichen.store.ingest import IngestResult
 

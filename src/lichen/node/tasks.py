@@ -1,8 +1,11 @@
-"""Helpers for asyncio: waiting with a timeout, and running a blocking iterator in threads."""
+"""Helpers for asyncio: blocking iterators in threads, timeouts, and work that outlives its caller.
+
+``finish`` is for steps that must not stop halfway, such as publishing, if the caller goes away.
+"""
 
 import asyncio
 import time
-from collections.abc import AsyncGenerator, Awaitable, Generator, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator, Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -47,3 +50,21 @@ async def wait_at_most(timeout_s: float | None, work: Awaitable[Any]) -> bool:
             await work
         return True
     return False
+
+
+async def finish[Got](work: Coroutine[None, None, Got]) -> Got:
+    """Await a coroutine, which runs to completion even if the caller is cancelled.
+
+    The caller still gets its ``CancelledError`` at once. A later result or error is then dropped.
+    """
+    task = asyncio.get_running_loop().create_task(work)
+    task.add_done_callback(_retrieve_exception)
+    # ``wait`` does not pass a cancellation on. ``shield`` would log a later error with its message.
+    await asyncio.wait([task])
+    return task.result()
+
+
+def _retrieve_exception[Got](task: asyncio.Task[Got]) -> None:
+    """Keep asyncio from logging an error as never retrieved if the caller was cancelled."""
+    if not task.cancelled():
+        task.exception()

@@ -1,14 +1,11 @@
-"""JSON values of structs and phrases, and work that outlives its caller.
+"""JSON values of structs and phrases.
 
 The local API sends plain JSON values, so the results of methods pass through ``to_json``. A
 ``Phrase`` is an English text that also keeps its template and values, so that it can be translated
-later. ``finish`` is for steps that must not stop halfway, such as publishing, if the caller goes
-away.
+later.
 """
 
-import asyncio
 import json
-from collections.abc import Coroutine
 from typing import cast
 
 import msgspec
@@ -40,21 +37,3 @@ def _plain_text(value: object) -> str:
 def phrase_json(text: str) -> JsonValue:
     """Return a phrase as JSON, so that a client can translate it; None for a plain text."""
     return to_json(text.to_json()) if isinstance(text, Phrase) else None
-
-
-async def finish[Got](work: Coroutine[None, None, Got]) -> Got:
-    """Await a coroutine, which runs to completion even if the caller is cancelled.
-
-    The caller still gets its ``CancelledError`` at once. A later result or error is then dropped.
-    """
-    task = asyncio.get_running_loop().create_task(work)
-    task.add_done_callback(_retrieve_exception)
-    # ``wait`` does not pass a cancellation on. ``shield`` would log a later error with its message.
-    await asyncio.wait([task])
-    return task.result()
-
-
-def _retrieve_exception[Got](task: asyncio.Task[Got]) -> None:
-    """Keep asyncio from logging an error as never retrieved if the caller was cancelled."""
-    if not task.cancelled():
-        task.exception()

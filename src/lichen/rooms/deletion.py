@@ -21,7 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.net.blob_names import INDEXING_S_MAX
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.people.network import BLOCKS
 from lichen.rooms import limits
 from lichen.rooms.monitor import release_reserve_if_needed

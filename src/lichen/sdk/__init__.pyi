@@ -66,7 +66,7 @@ from lichen.node.interface.app import duplex as duplex
 from lichen.node.interface.app import sink as sink
 from lichen.node.interface.app import source as source
 from lichen.node.errors import ApiError as ApiError
-from lichen.node.values import finish as finish
+from lichen.node.tasks import finish as finish
 from lichen.node.values import to_json as to_json
 from lichen.sdk.checks import check_limit as check_limit
 from lichen.sdk.checks import check_message_id as check_message_id

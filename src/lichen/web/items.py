@@ -40,7 +40,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Shown
 from lichen.node.items import Item, NotYetError
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store.errors import StoreError, StoreReadFailed, StoreWriteFailed
 from lichen.store.log.item_receipts import ItemLabel, outdated
 from lichen.store.store import Store

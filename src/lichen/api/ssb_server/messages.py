@@ -18,7 +18,7 @@ from lichen.node.errors import ApiError, ServerError
 from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.runs import encode_key_value
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Log, Stored
 from lichen.words import N_, phrase_of

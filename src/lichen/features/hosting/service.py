@@ -32,8 +32,7 @@ from lichen.node.interface.app import Method
 from lichen.node.later import later
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.service import Service
-from lichen.node.tasks import wait_at_most
-from lichen.node.values import finish
+from lichen.node.tasks import finish, wait_at_most
 from lichen.store.maintenance.manifest import copying_to
 from lichen.text.lines import clean_line
 from lichen.words import N_

@@ -38,7 +38,7 @@ from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.later import later
 from lichen.node.neighbours import sites
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.people.network import BLOCKS, FOLLOWS
 from lichen.text.lines import clean_line
 from lichen.words import N_

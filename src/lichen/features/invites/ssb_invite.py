@@ -23,7 +23,7 @@ from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.connect import require_running
 from lichen.node.net.runs import encode_key_value
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

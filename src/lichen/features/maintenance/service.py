@@ -32,8 +32,8 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.disk_usage import Space
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
-from lichen.node.tasks import in_threads
-from lichen.node.values import finish, phrase_json
+from lichen.node.tasks import finish, in_threads
+from lichen.node.values import phrase_json
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
 from lichen.store.lock import REPAIR_LOCK_FILE, is_locked

@@ -46,8 +46,7 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.service import Service
 from lichen.node.runtime.shell import ELSEWHERE
-from lichen.node.tasks import in_threads
-from lichen.node.values import finish
+from lichen.node.tasks import finish, in_threads
 from lichen.store.binding import read_binding
 from lichen.store.errors import DAMAGED, BlobMissing, StoreReadFailed
 from lichen.store.log import Stored

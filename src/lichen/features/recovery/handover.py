@@ -27,7 +27,7 @@ from lichen.node.runtime.home import (
     Home,
     identity_exists,
 )
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store import origin
 from lichen.store.binding import read_binding, refuse_other
 from lichen.store.handover import (

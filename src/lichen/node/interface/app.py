@@ -39,7 +39,8 @@ from lichen.node.private.messages import Opened
 from lichen.node.runtime.feature import Feature
 from lichen.node.runtime.feed_limit import Tie
 from lichen.node.runtime.references import ReferencesView
-from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
+from lichen.node.tasks import finish  # noqa: F401 (released here)
+from lichen.node.values import phrase_json, to_json  # noqa: F401 (released here)
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.pending_writes import track_writes

@@ -38,7 +38,7 @@ from lichen.node.errors import cannot_read
 from lichen.node.migration.findings import Rejection
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store.ingest import IngestResult
 from lichen.store.verification.bipf import message_text
 from lichen.store.verification.worker import Chained, chain_block, chain_records

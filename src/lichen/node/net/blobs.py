@@ -30,7 +30,7 @@ from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.net.blob_refusals import REFUSED
 from lichen.node.net.blob_waits import TransferWait as TransferWait  # noqa: PLC0414 (for apps)
 from lichen.node.net.listening import listening_clock
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 from lichen.store.errors import DISK_FULL, BlobMissing, BlobRefused, StoreError, StoreWriteFailed
 from lichen.store.store import Store

@@ -101,7 +101,7 @@ from lichen.node.runtime.shell import Shell
 from lichen.node.runtime.store_events import StoreEvents
 from lichen.node.runtime.turns import for_member
 from lichen.node.signing.rules import Request
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.node.wishes import heed_readers, heed_signing
 from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding

@@ -18,7 +18,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Shown
 from lichen.node.later import later
 from lichen.node.recovery.checked_words import is_checked
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.system.drives import find_drives
 from lichen.words import N_
 

@@ -12,7 +12,7 @@ from lichen.features.hosting.api import CheckHostMove, HostMoved, MoveHost
 from lichen.features.recovery.backups import Backups
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.store.maintenance.report import Progress
 
 if TYPE_CHECKING:

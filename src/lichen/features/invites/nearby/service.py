@@ -20,7 +20,7 @@ from lichen.node.invites.nearby import HeardInvitation, shown_name
 from lichen.node.net.connect import require_running
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import CERTAIN
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.words import N_
 
 

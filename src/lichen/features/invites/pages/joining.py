@@ -45,7 +45,7 @@ from lichen.node.consent import NoConsentError
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.invites.pending_circles import STATES
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 from lichen.text.lines import clean_line
 
 

@@ -4,7 +4,7 @@ import asyncio
 import gc
 from typing import Any
 
-from lichen.node.values import finish
+from lichen.node.tasks import finish
 
 
 def test_error_after_cancellation_is_not_logged() -> None:
