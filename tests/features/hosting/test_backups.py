@@ -15,8 +15,9 @@ from saved_hosts import ANA, BEA, BOTH, CEM, SavedHost, add, damage, kills, open
 from lichen.api.client import OfflineClient
 from lichen.cli.exits import Exit
 from lichen.features.hosting import records
-from lichen.features.hosting.backups import MembersBackup, backup_warning
+from lichen.features.hosting.backups import MembersBackup
 from lichen.features.hosting.export import backup_archive
+from lichen.features.hosting.problems import backup_warning
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.restore import restore_missing
 from lichen.features.hosting.saved import KEY_FILE, SITE_FILE

@@ -25,7 +25,7 @@ from saved_hosts import (
 
 from lichen.cli.exits import Exit
 from lichen.features.hosting import records
-from lichen.features.hosting.backups import backup_warning
+from lichen.features.hosting.problems import backup_warning
 from lichen.features.recovery.backup_folder import KEPT_MAX
 from lichen.features.recovery.backups import Backups
 from lichen.feed.identity import generate_identity

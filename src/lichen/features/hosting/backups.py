@@ -41,13 +41,11 @@ from lichen.features.hosting.saved import (
     remove_saved_folder,
 )
 from lichen.features.recovery import backup_folder
-from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.runtime.home import Home, load_identity
 from lichen.node.runtime.keyring import Keyring
-from lichen.node.runtime.service import Service
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import StoreError
 from lichen.store.maintenance.encrypted import BackupKind, EncryptedBackup, find_backups
@@ -274,23 +272,3 @@ def _read_member(folder: Path) -> SavedMember:
     if identity is None or identity.id != record.feed:
         raise ApiError("damaged", N_("{path} is missing or damaged.", path=Home(folder).secret))
     return SavedMember(identity.seed, replace(record, sign_in=None))
-
-
-def backup_warning(service: Service) -> ApiError | None:
-    """Return why members could be lost with this computer, or None if backups are in order.
-
-    It reads only the saved status, and does not touch the backup disk.
-    """
-    status = Backups.of(service).status()
-    if status.problem and status.needs_attention:
-        return status.problem
-    if status.last_s is None or status.is_same_disk:
-        return ApiError(
-            "not-found",
-            N_("No backup is on another disk. If this one fails, your members' keys are lost."),
-            N_("Run: {command}", command="lichen identity backups set FOLDER"),
-        )
-    if status.is_overdue:
-        hint = N_("Run: {command}", command="lichen identity backups now")
-        return ApiError("failed", OVERDUE, hint)
-    return None

@@ -17,13 +17,14 @@ from lichen.api.health import backlog_of
 from lichen.api.requests.health import Problem
 from lichen.features.hosting import funnel
 from lichen.features.hosting.addresses import host_of
-from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.newcomers import new_poster_warning, poster_warnings, seats_warning
 from lichen.features.hosting.phone_refusal import phone_refusal
+from lichen.features.hosting.wording import NO_BACKUP
 from lichen.features.https.address import LOOPBACK
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
+from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.node.errors import ApiError
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.home import retirement_of
@@ -163,6 +164,26 @@ def backup_problem(service: Service) -> Problem | None:
         return Problem.of("backups", ApiError(failure.slug, message, failure.hint))
     warning = backup_warning(service)
     return Problem.of("backups", warning, is_failure=False) if warning else None
+
+
+def backup_warning(service: Service) -> ApiError | None:
+    """Return why members could be lost with this computer, or None if backups are in order.
+
+    It reads only the saved status, and does not touch the backup disk.
+    """
+    status = Backups.of(service).status()
+    if status.problem and status.needs_attention:
+        return status.problem
+    if status.last_s is None or status.is_same_disk:
+        return ApiError(
+            "not-found",
+            NO_BACKUP,
+            N_("Run: {command}", command="lichen identity backups set FOLDER"),
+        )
+    if status.is_overdue:
+        hint = N_("Run: {command}", command="lichen identity backups now")
+        return ApiError("failed", OVERDUE, hint)
+    return None
 
 
 def _backup_problems(service: Service) -> Iterator[Problem]:
