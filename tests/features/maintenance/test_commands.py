@@ -11,7 +11,7 @@ import apsw
 import pytest
 
 from lichen.cli.exits import Exit
-from lichen.features.maintenance.commands.maintenance import format_progress
+from lichen.features.maintenance.commands.progress import format_progress
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity, parse_secret_file
 from lichen.store.maintenance.encrypted import EncryptedBackup

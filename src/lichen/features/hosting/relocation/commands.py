@@ -16,7 +16,7 @@ from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api
 from lichen.features.hosting.commands.terms import require_consent, yes_option
 from lichen.features.hosting.relocation import wording
-from lichen.features.maintenance.commands.maintenance import watch_progress
+from lichen.features.maintenance.commands.progress import watch_progress
 from lichen.node.errors import ApiError
 from lichen.node.runtime.home import refuse_retired
 

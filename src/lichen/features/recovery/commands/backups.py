@@ -23,7 +23,7 @@ from lichen.cli.notices import words_and_remedy
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.maintenance.commands.maintenance import watch_progress
+from lichen.features.maintenance.commands.progress import watch_progress
 from lichen.features.recovery.api import backups as api
 from lichen.features.recovery.wording import last_backup, same_disk_warning
 from lichen.node.errors import ApiError

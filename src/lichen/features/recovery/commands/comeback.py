@@ -172,10 +172,7 @@ async def take_identity(
     Raises ApiError rather than replace an identity that has a message here. A guarded one may have
     messages that have not come back yet, so it is replaced only with ``replaces_guarded``.
     """
-    from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
-        show_progress,
-        watch_progress,
-    )
+    from lichen.features.maintenance.commands.progress import show_progress, watch_progress  # noqa: PLC0415
     from lichen.features.maintenance.service import restore  # noqa: PLC0415 (slow, and not for --help)
     from lichen.features.recovery.api.handover import ImportIdentity  # noqa: PLC0415
     from lichen.feed.identity import encode_secret_file  # noqa: PLC0415

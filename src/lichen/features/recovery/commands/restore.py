@@ -17,7 +17,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.api import Restored
-from lichen.features.maintenance.commands.maintenance import show_progress, watch_progress
+from lichen.features.maintenance.commands.progress import show_progress, watch_progress
 from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.maintenance.service import restore, restore_result
 from lichen.features.recovery import comeback
