@@ -1,4 +1,4 @@
-"""Makes friend links, choosing where the friend will reach this peer; and finds friends' rooms.
+"""Makes friend links, choosing where the friend will reach this peer.
 
 A friend link makes its user and the owner follow each other. It must name a way to this peer, which
 usually has no public address. The ways are:
@@ -10,21 +10,17 @@ usually has no public address. The ways are:
 
 A joined room is preferred unless the request asks for a direct way. ``FriendLinks`` saves the link,
 and answers its user. Posters use the same ranking of rooms, and the same limit on days.
-
-An *alias* is a web address of somebody in a room. Those that friends have published show which
-rooms the owner could join.
 """
 
 import asyncio
 import os
-from contextlib import suppress
 from functools import partial
 from ipaddress import IPv6Address, ip_address
 
 import msgspec
 
 from lichen.features.invites import friend_links
-from lichen.features.invites.api import FriendsAlias, InviteFriend
+from lichen.features.invites.api import InviteFriend
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.reach.reach import Reach
@@ -36,17 +32,13 @@ from lichen.feed.rooms import tunnel_address
 from lichen.feed.sites import site_address
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError
-from lichen.node.interface.peer import Peer
 from lichen.node.invites.rooms import JoinedRoom
-from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
 from lichen.node.net.transports.transport import EVERY_IPV6
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import CERTAIN
-from lichen.people.network import FOLLOWS
-from lichen.store.views.queries import LogPage
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -57,8 +49,6 @@ TEXT_BYTES_MAX = 600
 
 Escaped, that many bytes fill most of the largest QR code.
 """
-ALIAS_MESSAGES_MAX = 1_000
-"""How many of the latest ``room/alias`` messages are searched for the rooms of friends."""
 HISTORY_WARNING = N_(
     "Whoever uses this link gets the key of the circle's group. They can read everything that was "
     "ever written there, and nobody can take that back."
@@ -272,47 +262,3 @@ def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircl
             "For a friend on the same Wi-Fi, add --local."
         ),
     )
-
-
-class _AliasContent(msgspec.Struct, frozen=True):
-    """The content of a ``room/alias`` message. ``action`` is ``registered`` or ``revoked``."""
-
-    room: str
-    alias: str
-    action: str
-    link: str = msgspec.field(default="", name="aliasURL")
-
-
-class _AliasMessage(msgspec.Struct, frozen=True):
-    content: _AliasContent
-
-
-async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
-    """Return the links of aliases that were published and not revoked.
-
-    The key is the alias's owner, the id of the room, and the alias.
-    """
-    await peer.folded()
-    page = LogPage(limit=ALIAS_MESSAGES_MAX)
-    messages = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
-    links = {}
-    # In the order of writing, so that an author's latest message about an alias decides.
-    for stored in sorted(messages, key=lambda stored: stored.sequence):
-        with suppress(ValueError, RecursionError):
-            claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
-            link = claim.link if claim.action == "registered" else ""
-            links[stored.author, claim.room, claim.alias] = link
-    return {alias: link for alias, link in links.items() if link}
-
-
-async def friends_aliases(service: Service) -> list[FriendsAlias]:
-    """Return aliases of followed people in rooms that this peer has not joined.
-
-    An alias whose link is not a plain HTTPS link is left out.
-    """
-    peer = service.peer_for("")
-    return [
-        FriendsAlias(feed, link)
-        for (feed, room, _), link in (await published_aliases(peer)).items()
-        if peer.relation(feed) == FOLLOWS and room not in service.rooms.joined and link_in(link)
-    ]

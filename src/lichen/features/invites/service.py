@@ -19,6 +19,7 @@ from msgspec.structs import replace
 
 from lichen.api.call import own_methods
 from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.aliases import friends_aliases, published_aliases
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
 from lichen.features.invites.nearby import service as nearby
@@ -269,7 +270,7 @@ async def list_rooms(service: Service, _request: api.ListRooms) -> list[api.Room
 
 async def find_rooms(service: Service, _request: api.FindRooms) -> list[api.FriendsAlias]:
     """Return the aliases of followed people in other rooms."""
-    return await rendezvous.friends_aliases(service)
+    return await friends_aliases(service)
 
 
 async def list_attendants(service: Service, request: api.ListAttendants) -> list[api.Attendant]:
@@ -320,14 +321,14 @@ async def _require_consent_to_revoke(service: Service, room: FeedId, names: Iter
     """
     peer = service.peer_for("")
     for alias in names:
-        if (peer.id, room, alias) in await rendezvous.published_aliases(peer):
+        if (peer.id, room, alias) in await published_aliases(peer):
             service.public_network.require_consent()
 
 
 async def _announce_revoked(service: Service, room: FeedId, alias: str) -> None:
     """Publish the revocation of a published alias, since somebody else may get the name."""
     peer = service.peer_for("")
-    if (peer.id, room, alias) in await rendezvous.published_aliases(peer):
+    if (peer.id, room, alias) in await published_aliases(peer):
         await service.publish([_alias_content(room, alias, "revoked")])
 
 

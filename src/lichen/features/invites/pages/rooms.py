@@ -13,6 +13,7 @@ from contextlib import suppress
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.aliases import friends_aliases
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.pages.network import address_rows, feed_named, optional_circle_id
 from lichen.features.invites.service import REASONS, attendants_of, room_state
@@ -43,7 +44,7 @@ async def meeting_places(visit: OwnVisit) -> dict[str, object]:
     aliases of followed people in rooms that are not joined.
     """
     service = visit.service
-    suggested = await rendezvous.friends_aliases(service)
+    suggested = await friends_aliases(service)
     joined = join.joined_in(visit.query, dict(visit.peer.status().rooms))
     return {
         "joined": joined,
