@@ -8,7 +8,7 @@ many messages of the owner's circles are still arriving.
 """
 
 from lichen.appkit.catch_up import needing_circles
-from lichen.features.invites.pages.network import circle_path, required_circle_id
+from lichen.features.invites.pages.parameters import circle_path, required_circle_id
 from lichen.features.sites import api, wording
 from lichen.features.sites.service import list_sites
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, everyday

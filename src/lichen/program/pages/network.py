@@ -9,12 +9,8 @@ from lichen.api.requests.connections import SetLan
 from lichen.features.invites.api import Attendant
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.invites.join import joined_in, outcome
-from lichen.features.invites.pages.network import (
-    AddressRow,
-    address_rows,
-    describe_failure,
-    return_path,
-)
+from lichen.features.invites.pages.network import AddressRow, address_rows, describe_failure
+from lichen.features.invites.pages.parameters import return_path
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.features.radio import pages as radio
 from lichen.features.reach import pages as reach

@@ -25,7 +25,7 @@ from lichen.features.hosting.pages.settings import require_tick
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.api import MakePoster, ShowPoster
-from lichen.features.invites.pages.network import circle_path, optional_circle_id
+from lichen.features.invites.pages.parameters import circle_path, optional_circle_id
 from lichen.features.invites.qr import qr_outline
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId

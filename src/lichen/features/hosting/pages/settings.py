@@ -15,7 +15,7 @@ from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.standby.notices import streets_to_take
 from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.pages import read_site_form
-from lichen.features.invites.pages.network import optional_circle_id
+from lichen.features.invites.pages.parameters import optional_circle_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
 from lichen.node.interface.paths import segment_of

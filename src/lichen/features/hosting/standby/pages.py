@@ -11,7 +11,7 @@ from lichen.features.hosting import api, paths
 from lichen.features.hosting.standby import notices, wording
 from lichen.features.hosting.wording import WIFI_TERMS
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import circle_path, required_circle_id
+from lichen.features.invites.pages.parameters import circle_path, required_circle_id
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, everyday

@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
-from lichen.features.invites.pages.network import circle_path, required_circle_id, ticked
+from lichen.features.invites.pages.parameters import circle_path, required_circle_id, ticked
 from lichen.features.invites.posters.wording import WARNINGS, cautions, may_be_known
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId

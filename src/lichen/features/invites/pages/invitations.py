@@ -13,7 +13,7 @@ import asyncio
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
-from lichen.features.invites.pages.network import circle_path, required_circle_id
+from lichen.features.invites.pages.parameters import circle_path, required_circle_id
 from lichen.features.invites.pages.waits import waiting_path
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError

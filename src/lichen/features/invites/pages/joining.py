@@ -28,7 +28,7 @@ from lichen.features.invites.device_invites import (
     permitted_link,
     refuse_wifi_poster,
 )
-from lichen.features.invites.pages.network import (
+from lichen.features.invites.pages.parameters import (
     circle_path,
     circle_title,
     optional_circle_id,

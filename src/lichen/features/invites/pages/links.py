@@ -21,7 +21,7 @@ from lichen.features.invites import api, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, request_notice
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import feed_named, optional_circle_id
+from lichen.features.invites.pages.parameters import feed_named, optional_circle_id
 from lichen.features.invites.pages.rooms import meeting_places
 from lichen.features.invites.qr import qr_svg
 from lichen.features.invites.service import requests_of

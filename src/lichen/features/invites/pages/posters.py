@@ -17,7 +17,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
 from lichen.features.invites.join import own_name
-from lichen.features.invites.pages.network import circle_path, required_circle_id, ticked
+from lichen.features.invites.pages.parameters import circle_path, required_circle_id, ticked
 from lichen.features.invites.posters import wording
 from lichen.features.invites.posters.service import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg

@@ -15,7 +15,8 @@ from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.aliases import friends_aliases
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.pages.network import address_rows, feed_named, optional_circle_id
+from lichen.features.invites.pages.network import address_rows
+from lichen.features.invites.pages.parameters import feed_named, optional_circle_id
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError

@@ -26,7 +26,7 @@ from lichen.features.invites import api
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.join import application_row, outcome
 from lichen.features.invites.own_requests import own_requests
-from lichen.features.invites.pages.network import circle_path, circle_title
+from lichen.features.invites.pages.parameters import circle_path, circle_title
 from lichen.features.invites.posters.admissions import Admissions
 from lichen.features.invites.posters.applications import Applications
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
