@@ -8,9 +8,9 @@ import pytest
 from lichen.feed.message import BlobId, MsgId
 from lichen.node.attachments.files import FileInfo
 from lichen.node.interface.paths import segment_of
-from lichen.web.application import find_part
 from lichen.web.files import mark_of, read_mark, show_files
 from lichen.web.rendering import render_post
+from lichen.web.responses import find_part
 from lichen.web.text.markdown import folded_at
 from lichen.words import words_for
 

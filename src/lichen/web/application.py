@@ -3,7 +3,8 @@
 Apps do not handle HTTP. A *page* is a function from a *visit* (one request) to an *answer*:
 ``Shown`` (a template with data), ``Moved`` (a redirect; after a form it means success), ``Sent``
 (bytes) or ``Download``. This module checks who asks, builds the visit, and turns the answer into a
-response. The *frame* around a page has the menu and notices, which are private.
+response, by ``responses.py`` if it needs no template. The *frame* around a page has the menu and
+notices, which are private.
 
 ``PageServer`` is what three servers have in common. ``Application`` serves the owner's browser on
 loopback. The other two serve *devices*: paired phones, and the browsers of members whose peers run
@@ -20,7 +21,6 @@ changes. An *item* is a form that a browser's outbox repeats until it has a resu
 
 import asyncio
 import hmac
-import re
 import secrets
 from abc import ABC, abstractmethod
 from collections import deque
@@ -28,7 +28,6 @@ from collections.abc import Awaitable, Sequence
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
-from urllib.parse import quote
 
 import msgspec
 from starlette.applications import Starlette
@@ -44,7 +43,7 @@ from lichen.node.attachments.files import file_bytes_max
 from lichen.node.attachments.refusals import form_too_large
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App
-from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Sent, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.items import Item, sent_item
 from lichen.node.runtime.catch_up import waiting_briefly
@@ -52,11 +51,8 @@ from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.system.loopback import HOST
-from lichen.text.file_names import portable_name
 from lichen.web import items, kept_pages, limits
 from lichen.web.access import Access, opens_feed
-from lichen.web.assets import TEXT_SUFFIXES, compressed
-from lichen.web.caching import is_unchanged
 from lichen.web.catch_up import needs_circles, waiting_page
 from lichen.web.data.api import api_routes
 from lichen.web.data.git import answer_fetch
@@ -88,12 +84,15 @@ from lichen.web.live import Live, Questions, Subscription
 from lichen.web.phone_time import phone_time_s
 from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
+from lichen.web.responses import (
+    respond,
+    send_static,
+)
 from lichen.web.routing import Handler, PageRoute, SegmentRouter
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
 COOKIE_AGE_S = limits.SESSION_DAYS * DAY_S
-FOREVER = "max-age=31536000, immutable"
 PAGE_OWNER = "page-owner"
 """The header, parameter or field in which a script or a form says whose page it is on."""
 OF_ANOTHER = (
@@ -101,14 +100,9 @@ OF_ANOTHER = (
     N_("Open the page again."),
 )
 """The message and the hint for a form from a page of the browser's previous user."""
-WORKER = "worker.js"
-"""The service worker. It is in the static folder, but is allowed to control all pages."""
 
 _LINKS = (LinkShape("/enter", 43, is_base64=True),)
 """The links that are repaired if they arrive damaged: the login link, with its 43 characters."""
-_match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
-_accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
-"""Finds gzip in ``Accept-Encoding``, unless it is refused with ``q=0``."""
 
 _TURNS_TO_CLOSE = 4
 """The turns of the event loop in which asyncio reads the end of a connection, and reports it."""
@@ -635,7 +629,7 @@ class Application(PageServer):
         try:
             answer = await page.function(visit.for_app(app.name))
             if isinstance(answer, Sent):
-                return _bytes_response(answer, request)
+                return respond(answer, request)
             api_error = ApiError("not-found", N_("This page does not exist."))
         except (ApiError, StoreError) as error:
             api_error = _as_api_error(error, visit)
@@ -661,17 +655,6 @@ class Application(PageServer):
                 return error_response(_as_api_error(error, visit), visit)
 
         return endpoint
-
-
-MEDIA_TYPES = {
-    ".css": "text/css; charset=utf-8",
-    ".js": "text/javascript; charset=utf-8",
-    ".png": "image/png",
-    ".svg": "image/svg+xml",
-    ".webmanifest": "application/manifest+json",
-    ".webp": "image/webp",
-    ".woff2": "font/woff2",
-}
 
 
 def _closed_to_script() -> Response:
@@ -703,75 +686,6 @@ async def _while_connected[Result](request: Request, work: Awaitable[Result]) ->
     finally:
         working.cancel()
         leaving.cancel()
-
-
-async def send_static(file: Path, request: Request) -> Response:
-    """Send a static file. Its path contains a digest, so it may be cached forever."""
-    headers = {"cache-control": f"public, {FOREVER}", "vary": "accept-encoding"}
-    if request.path_params["file"] == WORKER:
-        headers["service-worker-allowed"] = "/"
-    accepted = request.headers.get("accept-encoding", "")
-    if file.suffix in TEXT_SUFFIXES and _accepts_gzip(accepted):
-        headers["content-encoding"] = "gzip"
-        body = await asyncio.to_thread(compressed, file, request.path_params["digest"])
-    else:
-        body = await asyncio.to_thread(file.read_bytes)
-    media_type = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
-    return Response(body, media_type=media_type, headers=headers)
-
-
-def respond(answer: Moved | Sent | Download, request: Request | None) -> Response:
-    """Return the response for an answer that needs no template."""
-    if isinstance(answer, Moved):
-        return RedirectResponse(answer.to, HTTPStatus.SEE_OTHER)
-    return (
-        _bytes_response(answer, request) if isinstance(answer, Sent) else _download(answer, request)
-    )
-
-
-def _bytes_response(answer: Sent, request: Request | None) -> Response:
-    """Return bytes, or the requested range of them, which media players need for seeking."""
-    headers = {**answer.headers, "accept-ranges": "bytes"}
-    if answer.is_immutable:
-        headers["cache-control"] = f"private, {FOREVER}"
-    if is_unchanged(answer, request):
-        return Response(status_code=HTTPStatus.NOT_MODIFIED, headers=headers)
-    body = answer.body
-    status = HTTPStatus.OK
-    part = find_part(request.headers.get("range", "") if request else "", len(body))
-    if part is not None:
-        headers["content-range"] = f"bytes {part.start}-{part.stop - 1}/{len(body)}"
-        body = body[part.start : part.stop]
-        status = HTTPStatus.PARTIAL_CONTENT
-    return Response(body, status, headers, answer.media_type)
-
-
-def find_part(header: str, size: int) -> range | None:
-    """Return the bytes that a ``Range`` header (RFC 9110) asks for, of a body of this size.
-
-    None means the whole body. That is also the result for several ranges, and for an invalid or
-    empty one.
-    """
-    match = _match_part(header)
-    if match is None or match[1] == match[2] == "":
-        return None
-    if not match[1]:  # "bytes=-N" asks for the last N
-        part = range(max(0, size - int(match[2])), size)
-    else:
-        first = int(match[1])
-        stop = int(match[2]) + 1 if match[2] else size
-        part = range(first, min(stop, size))
-    return part or None
-
-
-def _download(answer: Download, request: Request | None) -> Response:
-    name = quote(portable_name(answer.name), safe="")
-    headers = {
-        "content-disposition": f"attachment; filename*=UTF-8''{name}",
-        "cache-control": "no-store",
-    }
-    pieces = () if request is not None and request.method == "HEAD" else answer.pieces
-    return StreamingResponse(pieces, headers=headers, media_type=answer.media_type)
 
 
 def _too_large(request: Request, visit: OwnVisit) -> tuple[str, str]:

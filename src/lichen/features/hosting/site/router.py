@@ -60,10 +60,11 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.logs import log
 from lichen.node.tasks import wait_at_most
-from lichen.web.application import OF_ANOTHER, path_of, respond, send_static
+from lichen.web.application import OF_ANOTHER, path_of
 from lichen.web.forms import limit_body, limit_uploads
 from lichen.web.listeners import mark_known
 from lichen.web.rendering import Renderer
+from lichen.web.responses import respond, send_static
 from lichen.words import N_
 
 _VISIT = "lichen.visit"
