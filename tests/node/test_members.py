@@ -23,7 +23,6 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.home import Hosted
-from lichen.node.runtime.quota import used_bytes
 from lichen.node.runtime.turns import FairThreads, for_member
 from lichen.program import web_server as web
 from lichen.program.web_app import WEB_APP
@@ -87,14 +86,14 @@ async def test_the_quota_counts_only_what_is_own(member: Any, author: Any) -> No
     async with member() as bea:
         await bea.context.ingest(author(2).write(3))
         bea.store.blobs.add(b"fetched", 100)
-        assert used_bytes(bea) == 0
+        assert bea.quota.used_bytes() == 0
         (message,) = await bea.publish([POST])
         bea.store.local.drafts.save("here", "draft", 0)
         uploads = (bea.blobs.add(os.urandom(46_000), is_shared=False) for _ in range(2))
         _, refused = await asyncio.gather(*uploads, return_exceptions=True)
         assert "your space on Ana's computer" in refused.message
     async with member() as bea:
-        assert used_bytes(bea) == len(message.data) + len("draft") + 46_000
+        assert bea.quota.used_bytes() == len(message.data) + len("draft") + 46_000
 
 
 async def test_pages_of_members(member: Any, monkeypatch: pytest.MonkeyPatch) -> None:

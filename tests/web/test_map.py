@@ -19,6 +19,9 @@ from lichen.web.rendering import Renderer
 from lichen.words import words_for
 
 Box = tuple[float, float, float, float]
+# The space that a name and the line below it take.
+LABEL_WIDTH = 112.0
+LABEL_HEIGHT = 36.0
 
 
 def feed(seed: int) -> FeedId:
@@ -41,11 +44,11 @@ def drawn(plan: Plan | None) -> Plan:
 def boxes(node: Node) -> list[Box]:
     """Return the bounding boxes of a face and of its name."""
     radius = plan_of.RADIUS
-    half = plan_of.LABEL_WIDTH / 2
-    top = node.y - radius - plan_of.LABEL_HEIGHT if node.is_label_above else node.y + radius
+    half = LABEL_WIDTH / 2
+    top = node.y - radius - LABEL_HEIGHT if node.is_label_above else node.y + radius
     return [
         (node.x - radius, node.y - radius, node.x + radius, node.y + radius),
-        (node.x - half, top, node.x + half, top + plan_of.LABEL_HEIGHT),
+        (node.x - half, top, node.x + half, top + LABEL_HEIGHT),
     ]
 
 

@@ -36,9 +36,6 @@ LABEL_COLUMNS_MAX = 13
 MIDDLE: Point = (500.0, 330.0)
 OWN_RADIUS = 54.0
 RADIUS = 30.0
-# The space that a name and the line below it take. Tests check with it that nothing overlaps.
-LABEL_WIDTH = 112.0
-LABEL_HEIGHT = 36.0
 LABEL_ABOVE_FROM = 70.0
 """A node that is further above the middle than this has its name above its face."""
 JITTER = 3.0

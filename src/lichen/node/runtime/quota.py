@@ -14,7 +14,6 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
-from typing import Protocol
 
 from lichen.feed.message import BlobId, Message
 from lichen.node.errors import ApiError
@@ -38,15 +37,6 @@ def unmetered() -> Iterator[None]:
         yield
     finally:
         _IS_METERED.reset(token)
-
-
-class _Service(Protocol):
-    quota: Quota
-
-
-def used_bytes(service: _Service) -> int:
-    """Return the size of what the owner wrote or uploaded. Raises ``StoreReadFailed``."""
-    return service.quota.used_bytes()
 
 
 def uploaded_bytes(context: Context) -> int:
