@@ -114,6 +114,14 @@ def test_blocks_of_others_hide_and_say_why(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+def test_the_sentences_about_a_private_block_do_not_run_together(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        page = await text(site, f"/moderation/{segment_of(writer(1).id)}")
+        assert 'from them. <a href="/guide#people">Nobody' in " ".join(page.split())
+
+    visit(scene)
+
+
 @pytest.mark.parametrize("is_followed", [True, False])
 def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bool) -> None:
     async def scene(site: Any) -> None:
