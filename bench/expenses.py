@@ -27,8 +27,8 @@ from lichen_peer import LichenPeer
 from question_pages import SERVING, WAIT_S_MAX, Place
 from visitor import Visitor
 
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses.content import BILL, OBJECTION, Content, tag_of
+from lichen.apps.market.paths import expenses_path
 from lichen.feed.circles import MEMBER, READS_BILLS, encode_request
 from lichen.feed.message import FeedId
 from lichen.lab.corpus.feed import SignedFeed

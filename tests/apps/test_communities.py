@@ -23,10 +23,10 @@ from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.market.accounts.api import AgreeToAccount, ConfirmEntry, ListAccounts
-from lichen.apps.market.app import account_path
 from lichen.apps.market.bills.api import SplitBill
 from lichen.apps.market.expenses.api import CreateBill, GetSettlement, ListBills
 from lichen.apps.market.export.api import ExportMarket
+from lichen.apps.market.paths import account_path
 from lichen.apps.social.search.people import members_matching
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed

@@ -13,7 +13,7 @@ from phones import Phone
 from playwright.sync_api import Locator, Page, expect
 from scenes import befriend
 
-from lichen.apps.market.app import expense_path, expenses_path
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 

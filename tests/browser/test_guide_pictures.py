@@ -12,7 +12,7 @@ from peers import wait_until
 from playwright.sync_api import expect
 from scenes import befriend
 
-from lichen.apps.market.app import expenses_path
+from lichen.apps.market.paths import expenses_path
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 

@@ -17,7 +17,7 @@ from playwright.sync_api import Browser, Response, expect
 from ports import reserve_port
 from public_sites import own_address, trusting
 
-from lichen.apps.market.app import expenses_path
+from lichen.apps.market.paths import expenses_path
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
 pytestmark = [pytest.mark.unix("Windows cannot host"), pytest.mark.needs("whole-chromium")]

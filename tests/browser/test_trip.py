@@ -21,7 +21,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from releases import Release
 from scenes import befriend
 
-from lichen.apps.market.app import expenses_path
+from lichen.apps.market.paths import expenses_path
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, WebPeer, deliver, new_context
 

@@ -13,8 +13,8 @@ from demo_tours import run_tour
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses.api import GetSettlement
+from lichen.apps.market.paths import expenses_path
 from lichen.demo import circles, script
 from lichen.demo.tour import Tour
 from lichen.node.errors import ApiError

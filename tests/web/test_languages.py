@@ -15,7 +15,7 @@ import pytest
 from access import expose
 from starlette.routing import compile_path
 
-from lichen.apps.market.app import expense_path, expenses_path
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP

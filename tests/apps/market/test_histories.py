@@ -23,11 +23,11 @@ from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
 from lichen.apps.market.accounts import api as accounts
 from lichen.apps.market.accounts.rules import Account
-from lichen.apps.market.app import LOANS_PATH, account_path, bill_path, deal_path, offer_path
 from lichen.apps.market.bills.api import SplitBill
 from lichen.apps.market.deals.api import AcceptOffer, GetDeal, ListDeals, TakeStep
 from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.offers.api import AddOffer, ListOffers
+from lichen.apps.market.paths import LOANS_PATH, account_path, bill_path, deal_path, offer_path
 from lichen.cli.output import Output
 from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.feed.uris import to_uri

@@ -11,13 +11,14 @@ from PIL import Image
 
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
-from lichen.apps.market.app import APP, LOANS_PATH, circle_offers_path, offer_path
+from lichen.apps.market.app import APP
 from lichen.apps.market.deals.api import AcceptOffer, GetDeal, ListDeals, TakeStep
 from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.lending.queries import items_of
 from lichen.apps.market.offers import queries
 from lichen.apps.market.offers.api import AddOffer, GetOffer, ListOffers, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, encode_state
+from lichen.apps.market.paths import LOANS_PATH, circle_offers_path, offer_path
 from lichen.apps.social.api import Delete
 from lichen.sdk import content_of
 from lichen.sdk.testing import RunningPeer, peers

@@ -1,4 +1,4 @@
-"""The market app: the views, methods and pages of its parts, and the paths of its pages.
+"""The market app: the views, methods and pages of its parts.
 
 The peer loads ``APP``, the declaration at the end. Each *part* is a subpackage: offers, the deals
 about them, mutual credit accounts, the bills that are split within an account, a private circle's
@@ -25,16 +25,15 @@ from lichen.apps.market.expenses.content import BILL
 from lichen.apps.market.expenses.view import ExpensesView, has_expenses
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
-from lichen.feed.message import MsgId
+from lichen.apps.market.paths import deal_path, expense_path, offer_path
 from lichen.sdk import App, Composer, JsonValue, Kind, NavItem, Opened, Peer, cached, later
-from lichen.sdk.web import Shown, Visit, Watch, message_of, segment_of
+from lichen.sdk.web import Shown, Visit, Watch
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "bills", "expenses", "export")
 """The parts that have both methods and pages. ``lending`` has only pages."""
 _WATCHED_PARTS = ("offers", "deals", "accounts", "bills", "expenses", "lending")
 """The parts whose pages declare ``WATCHES``."""
-LOANS_PATH = "/market/loans"
 
 
 def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
@@ -133,49 +132,6 @@ async def _on_sync(peer: Peer) -> object:
     not count before. ``lichen sync`` starts no ``_work``, and calls this until the result repeats.
     """
     return await _gaps.request_feeds(peer), await _reads.tell_on_sync(peer)
-
-
-def offer_path(offer_id: str) -> str:
-    """Return the path of an offer or need."""
-    return f"/market/offers/{segment_of(offer_id)}"
-
-
-def circle_offers_path(circle: str) -> str:
-    """Return the path of a circle's offers and needs."""
-    return f"/market/circles/{segment_of(circle)}"
-
-
-def deal_path(deal_id: str) -> str:
-    """Return the path of a deal."""
-    return f"/market/deals/{segment_of(deal_id)}"
-
-
-def account_path(account_id: str) -> str:
-    """Return the path of an account."""
-    return f"/market/accounts/{segment_of(account_id)}"
-
-
-def bill_path(share: str) -> str:
-    """Return the path of a bill in an account, given the id of any of its shares."""
-    return f"/market/bills/{segment_of(share)}"
-
-
-def expenses_path(circle: str) -> str:
-    """Return the path of a circle's expenses."""
-    return f"{circle_offers_path(circle)}/expenses"
-
-
-def expense_path(message: str) -> str:
-    """Return the path of a bill in a circle's expenses, given any message about it."""
-    return f"/market/expenses/{segment_of(message)}"
-
-
-def parse_key(segment: str) -> MsgId | None:
-    """Return the message id in a path segment, or None if it is malformed."""
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
 
 
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))

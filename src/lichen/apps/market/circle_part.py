@@ -18,10 +18,10 @@ from decimal import Decimal
 from msgspec.structs import replace
 
 from lichen.apps.market import amounts
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses import books, queries, signing
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.lending import pages as lending
+from lichen.apps.market.paths import expenses_path
 from lichen.sdk import Circle, Words
 from lichen.sdk.web import Shown, Visit, digest_of
 

@@ -24,7 +24,6 @@ from lichen.apps.market.accounts.old_keys import is_of_old_circle
 from lichen.apps.market.accounts.rules import Account
 from lichen.apps.market.accounts.wording import old_circle_title
 from lichen.apps.market.amounts import Amount, phrase_of
-from lichen.apps.market.app import account_path, expenses_path, offer_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
@@ -34,6 +33,7 @@ from lichen.apps.market.expenses.queries import value_of
 from lichen.apps.market.expenses.wording import money
 from lichen.apps.market.members import names_in
 from lichen.apps.market.offers import queries as offers
+from lichen.apps.market.paths import account_path, expenses_path, offer_path
 from lichen.sdk import FeedId, Peer
 from lichen.words import N_, Phrase
 

@@ -17,7 +17,6 @@ from operator import attrgetter
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.news import PROPOSES, waiting_items
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.news import NAMES_WITNESS, news_of
 from lichen.apps.market.expenses.view import ExpensesView, has_expenses
@@ -25,6 +24,7 @@ from lichen.apps.market.lending.news import hidden_offers, lapse_of
 from lichen.apps.market.offers.content import DAY_MS
 from lichen.apps.market.offers.scopes import read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
+from lichen.apps.market.paths import account_path, deal_path
 from lichen.sdk import ActivityItem, Peer, cached, network_of
 
 NEWS_MS = 30 * DAY_MS

@@ -15,10 +15,10 @@ A *book* is the expenses of a private circle, and ``book.home`` is that circle. 
 import time
 
 from lichen.apps.market.accounts.queries import accounts_of
-from lichen.apps.market.app import account_path, deal_path, expenses_path
 from lichen.apps.market.deals.queries import cases_of, my_deals
 from lichen.apps.market.expenses.books import Book, own_books
 from lichen.apps.market.matters import balances_of, open_in_account, open_in_expenses
+from lichen.apps.market.paths import account_path, deal_path, expenses_path
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Tie
 from lichen.words import N_

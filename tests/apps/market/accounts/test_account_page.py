@@ -9,8 +9,8 @@ from circle_scenes import found_circle, text_of, until
 
 from lichen.apps.circles.api import Leave
 from lichen.apps.market.accounts import api as accounts
-from lichen.apps.market.app import account_path
 from lichen.apps.market.bills.api import SplitBill
+from lichen.apps.market.paths import account_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 

@@ -9,8 +9,8 @@ from circle_scenes import found_circle, refused, text_of, until
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
 from lichen.apps.market.accounts import api as accounts
-from lichen.apps.market.app import account_path, bill_path
 from lichen.apps.market.bills.api import SplitBill
+from lichen.apps.market.paths import account_path, bill_path
 from lichen.features.recovery.api.move import PreviewMove
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of

@@ -16,10 +16,10 @@ from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles.api import GetCircle
 from lichen.apps.market.accounts import api as accounts
 from lichen.apps.market.accounts import content
-from lichen.apps.market.app import account_path, bill_path
 from lichen.apps.market.bills import actions, queries
 from lichen.apps.market.bills.api import SplitBill
 from lichen.apps.market.export.api import ExportMarket
+from lichen.apps.market.paths import account_path, bill_path
 from lichen.feed.identity import generate_identity
 from lichen.feed.uris import to_uri
 from lichen.sdk import ApiError

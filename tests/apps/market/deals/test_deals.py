@@ -13,10 +13,10 @@ import pytest
 from commanding import run_command
 
 from lichen.apps.market import news
-from lichen.apps.market.app import deal_path
 from lichen.apps.market.deals import queries
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.offers.wording import day_of
+from lichen.apps.market.paths import deal_path
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.node.errors import ApiError

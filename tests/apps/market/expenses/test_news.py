@@ -13,11 +13,11 @@ from lichen.apps.activity import news as notifications
 from lichen.apps.activity.api import Item, ListActivity
 from lichen.apps.circles import api as circles
 from lichen.apps.market import news as market_news
-from lichen.apps.market.app import expense_path, expenses_path
 from lichen.apps.market.expenses import books
 from lichen.apps.market.expenses.api import CreateBill, DisputeBill, EditBill, PayBack, RemoveBill
 from lichen.apps.market.expenses.content import BILL, tag_of
 from lichen.apps.market.expenses.partners import feeds_to_settle
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.apps.market.ties import ties_with
 from lichen.feed.circles import READS_BILLS, READS_KEYS
 from lichen.sdk import Peer

@@ -9,8 +9,8 @@ from circle_scenes import found_circle, text_of, until
 from expense_scenes import balances, friends, written
 
 from lichen.apps.circles import api as circles
-from lichen.apps.market.app import expense_path, expenses_path
 from lichen.apps.market.expenses.api import CreateBill, EditBill, ListBills, PayBack
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.sdk.testing import Response, RunningPeer
 from lichen.sdk.web import segment_of
 

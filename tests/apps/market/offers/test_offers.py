@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from lichen.apps.market.app import offer_path
 from lichen.apps.market.offers import queries
 from lichen.apps.market.offers.content import DAY_MS, OFFER, encode_promise, encode_state
+from lichen.apps.market.paths import offer_path
 from lichen.node.errors import ApiError
 
 Visit = Callable[[Any], None]

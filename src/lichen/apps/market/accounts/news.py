@@ -16,10 +16,10 @@ from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, added_up
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.amounts import phrase_of
-from lichen.apps.market.app import account_path
 from lichen.apps.market.bills.news import share_items
 from lichen.apps.market.bills.queries import waiting_shares
 from lichen.apps.market.members import left_ms
+from lichen.apps.market.paths import account_path
 from lichen.sdk import ActivityItem, Peer, Stored, cached, network_of
 from lichen.words import N_, Phrase
 

@@ -31,8 +31,8 @@ from lichen.apps.market.accounts import (
     wording,
 )
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.app import account_path, parse_key
 from lichen.apps.market.drafts import Draft, draft_of, keeping_draft
+from lichen.apps.market.paths import account_path, parse_key
 from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId

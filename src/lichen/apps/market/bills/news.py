@@ -8,8 +8,8 @@ as long as it is returned. Activity fills ``{name}`` with the name of the item's
 from collections.abc import Iterator
 
 from lichen.apps.market.accounts.rules import Account
-from lichen.apps.market.app import bill_path
 from lichen.apps.market.bills import queries
+from lichen.apps.market.paths import bill_path
 from lichen.sdk import ActivityItem, Peer, network_of
 from lichen.words import N_
 

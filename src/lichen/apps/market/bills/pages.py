@@ -16,9 +16,9 @@ from lichen.apps.market.accounts import actions as entries
 from lichen.apps.market.accounts import debts, old_keys
 from lichen.apps.market.accounts import pages as accounts
 from lichen.apps.market.accounts.queries import folded, open_account, open_entry
-from lichen.apps.market.app import bill_path, parse_key
 from lichen.apps.market.bills import actions, cards, form
 from lichen.apps.market.drafts import draft_of, keeping_draft
+from lichen.apps.market.paths import bill_path, parse_key
 from lichen.sdk import ApiError, Face, FeedId, JsonValue, MsgId, Peer
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday, message_at
 from lichen.words import N_

@@ -10,12 +10,12 @@ goes once the deal moves on. ``name="{name}"`` keeps the placeholder in a senten
 fills in the item's author.
 """
 
-from lichen.apps.market.app import deal_path, offer_path
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.rules import Step
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import promised_ms
+from lichen.apps.market.paths import deal_path, offer_path
 from lichen.sdk import ActivityItem, FeedId, Peer
 from lichen.words import N_, Phrase
 

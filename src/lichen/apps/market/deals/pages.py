@@ -20,13 +20,13 @@ from msgspec.structs import replace
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, typed
-from lichen.apps.market.app import LOANS_PATH, deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.drafts import draft_of, keeping_draft
 from lichen.apps.market.mutes import ignored_requesters
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.paths import LOANS_PATH, deal_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Opened, Peer, network_of

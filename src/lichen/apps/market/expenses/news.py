@@ -29,7 +29,6 @@ from operator import attrgetter
 
 from msgspec.structs import replace
 
-from lichen.apps.market.app import expense_path, expenses_path
 from lichen.apps.market.expenses import books, news_wording
 from lichen.apps.market.expenses.bills import Bill
 from lichen.apps.market.expenses.books import Book
@@ -37,6 +36,7 @@ from lichen.apps.market.expenses.changes import Change, Gains, Step, replay, upd
 from lichen.apps.market.expenses.content import BillName, Message, Objection, Version, derived_id
 from lichen.apps.market.expenses.leavers import charged_leavers
 from lichen.apps.market.expenses.timeline import Timeline, read_timeline
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.statements import Statement
 from lichen.sdk import ActivityItem, Circle, FeedId, MsgId, Peer, network_of

@@ -20,8 +20,8 @@ from contextlib import asynccontextmanager, suppress
 from functools import partial
 
 from lichen.appkit.loops import app_loop
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses.view import ExpensesView, has_expenses
+from lichen.apps.market.paths import expenses_path
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, Duty, JsonValue, MsgId, Peer, StoreError, later, log

@@ -14,12 +14,12 @@ from functools import partial
 import msgspec
 
 from lichen.appkit.pictures import add_private_picture
-from lichen.apps.market.app import circle_offers_path
 from lichen.apps.market.drafts import draft_of
 from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.api import FORM_FIELDS, AddOffer
 from lichen.apps.market.offers.content import is_picture_link
 from lichen.apps.market.offers.scopes import Scope, open_scope
+from lichen.apps.market.paths import circle_offers_path
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
 

@@ -14,13 +14,13 @@ keeps the placeholder in a sentence, and Activity fills in the item's author.
 
 from collections.abc import Iterator
 
-from lichen.apps.market.app import offer_path
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.members import left_ms
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import closed_ms, read_offers
 from lichen.apps.market.offers.scopes import Scope
+from lichen.apps.market.paths import offer_path
 from lichen.feed.circles import hidden_by
 from lichen.sdk import ActivityItem, Circle, MsgId, Peer
 from lichen.words import N_, Phrase

@@ -19,7 +19,6 @@ import re
 from collections.abc import Mapping, Sequence
 
 from lichen.apps.market.accounts import pages as accounts
-from lichen.apps.market.app import LOANS_PATH, circle_offers_path, offer_path, parse_key
 from lichen.apps.market.bills.cards import waiting_cards
 from lichen.apps.market.deals import actions
 from lichen.apps.market.deals import queries as deals
@@ -32,6 +31,7 @@ from lichen.apps.market.offers.content import LINE_CHARACTERS_MAX
 from lichen.apps.market.offers.scopes import Scope, all_scopes, open_scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView
 from lichen.apps.market.offers.wording import describe_offer
+from lichen.apps.market.paths import LOANS_PATH, circle_offers_path, offer_path, parse_key
 from lichen.sdk import BLOCKS, ApiError, Circle, FeedId, JsonValue, Peer, network_of
 from lichen.sdk.web import (
     Answer,

@@ -20,7 +20,6 @@ import msgspec
 
 from lichen.appkit.member_names import private_faces
 from lichen.apps.market import amounts
-from lichen.apps.market.app import LOANS_PATH, offer_path, parse_key
 from lichen.apps.market.drafts import draft_of, keeping_draft, save_draft
 from lichen.apps.market.lending import form as circle_form
 from lichen.apps.market.lending import pages as lending
@@ -35,6 +34,7 @@ from lichen.apps.market.offers.api import (
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
 from lichen.apps.market.offers.scopes import open_scope, read_scopes
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
+from lichen.apps.market.paths import LOANS_PATH, offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id

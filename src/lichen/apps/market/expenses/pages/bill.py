@@ -8,12 +8,12 @@ may do, and checks each request whichever buttons were offered. Editing has its 
 
 import asyncio
 
-from lichen.apps.market.app import expense_path
 from lichen.apps.market.expenses import actions, api, books, queries
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX
 from lichen.apps.market.expenses.pages import form as bill_form
 from lichen.apps.market.expenses.pages.layout import may_delete, names_sorted, number_in, render
 from lichen.apps.market.expenses.pages.plan import plan_path
+from lichen.apps.market.paths import expense_path
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit, message_at
 from lichen.words import N_

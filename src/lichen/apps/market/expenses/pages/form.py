@@ -21,13 +21,13 @@ from typing import TypedDict
 
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts.api import ExactAmount
-from lichen.apps.market.app import expense_path, expenses_path
 from lichen.apps.market.expenses import actions, api, books, queries, signing, terms, wording
 from lichen.apps.market.expenses.bills import Bill, shares_of
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, derived_id
 from lichen.apps.market.expenses.pages.currencies import currency_choices
 from lichen.apps.market.expenses.pages.layout import names_sorted, number_in, render
+from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.apps.market.units import decimal_places
 from lichen.sdk import ApiError, FeedId
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_of, message_at, segment_of

@@ -13,10 +13,10 @@ from collections.abc import Iterable, Mapping
 from decimal import Decimal
 
 from lichen.apps.market import amounts
-from lichen.apps.market.app import expenses_path, parse_key
 from lichen.apps.market.expenses import actions, books, signing, wording
 from lichen.apps.market.expenses.bills import Bill
 from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.paths import expenses_path, parse_key
 from lichen.sdk import ApiError, FeedId, JsonValue, Peer, network_of
 from lichen.sdk.web import Shown, Visit, digest_of
 from lichen.words.dates import moment_at

@@ -14,12 +14,12 @@ from decimal import Decimal
 
 from msgspec.structs import replace
 
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses import books, queries
 from lichen.apps.market.expenses.api import BillSummary, Payment
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.cards import is_reduced_for
 from lichen.apps.market.expenses.pages.layout import number_in, render
+from lichen.apps.market.paths import expenses_path
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import FeedId
 from lichen.sdk.web import Answer, Visit, message_at

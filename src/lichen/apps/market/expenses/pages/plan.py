@@ -17,13 +17,13 @@ from decimal import Decimal
 from msgspec.structs import replace
 
 from lichen.apps.market.amounts import Amount, phrase_of
-from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses import actions, api, books, payments, queries, signing, terms
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.pages import form as bill_form
 from lichen.apps.market.expenses.pages.currencies import currency_choices
 from lichen.apps.market.expenses.pages.layout import may_delete, names_sorted, number_in, render
 from lichen.apps.market.expenses.pages.overview import NAMED_MAX
+from lichen.apps.market.paths import expenses_path
 from lichen.apps.market.units import decimal_places
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, FeedId, MsgId, Peer
