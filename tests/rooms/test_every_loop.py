@@ -24,7 +24,7 @@ from lichen.features.radio.api import Setup
 from lichen.features.radio.radios import Radios
 from lichen.features.reach.reach import WAYS, Reach
 from lichen.node.net import lan
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.runtime import loops
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.automatic import is_automatic

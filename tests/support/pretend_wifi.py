@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from lichen.node.net.lan import Lan
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.net.udp import UdpPort
 from lichen.wire.invitations import PREFIX
 

@@ -17,7 +17,7 @@ from lichen.features.devices.listener import address, server
 from lichen.features.devices.listener.address import Address, parse_url
 from lichen.features.devices.listener.certificate import LIFETIME
 from lichen.node.errors import ApiError
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.web import limits
 
 

@@ -28,7 +28,7 @@ from lichen.feed.posters import NEARBY_REQUEST_MS, open_requests, parse_request
 from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.people.namesakes import short_id
 from lichen.sdk import content_of
 from lichen.wire.invitations import encode_invitation, parse_invitation

@@ -17,7 +17,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.node.net import lan
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import network_key_default

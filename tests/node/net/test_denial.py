@@ -16,7 +16,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.net import lan
 from lichen.node.net.failures import DENIAL
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.system import local_network, sockets
 
 NETWORK = Network("192.168.1.2", "192.168.1.255")

@@ -17,7 +17,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.net import lan
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan
-from lichen.node.net.monitor import Network, find_networks
+from lichen.node.net.own_addresses import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.net.udp import Throttle
 from lichen.node.runtime import limits

@@ -4,22 +4,14 @@ import asyncio
 import socket
 import time
 from collections.abc import Callable
-from types import SimpleNamespace
 from typing import Any
 
-import psutil
 import pytest
 
 from lichen.gossip import events
 from lichen.node.net import monitor
-from lichen.node.net.monitor import (
-    HERE,
-    WORLD,
-    Clocks,
-    Network,
-    NetworkMonitor,
-    has_network,
-)
+from lichen.node.net.monitor import HERE, Clocks, NetworkMonitor, has_network
+from lichen.node.net.own_addresses import WORLD, Network
 
 pytestmark = pytest.mark.usefixtures("real_timeouts")
 
@@ -182,23 +174,3 @@ def test_a_clock_that_is_set_changes_no_time_of_a_running_peer(
             assert told_s == pytest.approx(time.time(), abs=1.0)
 
     asyncio.run(run())
-
-
-@pytest.mark.parametrize(
-    ("default", "order"),
-    [("192.168.1.5", ["wlan0", "eth0", "docker0"]), ("", ["eth0", "wlan0", "docker0"])],
-)
-def test_the_default_route_comes_first_and_containers_last(
-    monkeypatch: pytest.MonkeyPatch, default: str, order: list[str]
-) -> None:
-    hosts = {"docker0": "172.17.0.1", "eth0": "10.0.0.5", "wlan0": "192.168.1.5"}
-    addresses = {
-        name: [SimpleNamespace(family=socket.AF_INET, address=host, netmask="255.255.255.0")]
-        for name, host in hosts.items()
-    }
-    states = dict.fromkeys(hosts, SimpleNamespace(isup=True, flags="up,broadcast"))
-    monkeypatch.setattr(psutil, "net_if_addrs", lambda: addresses)
-    monkeypatch.setattr(psutil, "net_if_stats", lambda: states)
-    monkeypatch.setattr(monitor, "source_address", lambda _host: default)
-    assert [network.host for network in monitor.own_networks()] == [hosts[name] for name in order]
-    assert monitor.local_ipv4() == hosts[order[0]]

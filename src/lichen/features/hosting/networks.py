@@ -16,7 +16,7 @@ from ipaddress import IPv4Interface, ip_address
 import msgspec
 import psutil
 
-from lichen.node.net.monitor import VIRTUAL, own_networks
+from lichen.node.net.own_addresses import VIRTUAL, own_networks
 from lichen.system.routes import read_gateways, read_hardware_address
 
 PAUSES_S = (0.05, 0.2, 0.75)

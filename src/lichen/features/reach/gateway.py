@@ -9,7 +9,7 @@ import asyncio
 import subprocess
 from contextlib import suppress
 
-from lichen.node.net.monitor import WORLD, source_address
+from lichen.node.net.own_addresses import WORLD, source_address
 from lichen.system.local_network import MaybeDeniedError, seems_denied
 from lichen.system.routes import read_gateways
 

@@ -35,7 +35,7 @@ from lichen.feed.addresses import NetAddress, encode_address, is_public
 from lichen.gossip.connections.schedule import MAYBE_DENIED
 from lichen.node.logs import log
 from lichen.node.net.failures import DENIAL
-from lichen.node.net.monitor import WORLD, global_ipv6, source_address
+from lichen.node.net.own_addresses import WORLD, global_ipv6, source_address
 from lichen.node.net.transports.transport import EVERY_IPV4, EVERY_IPV6
 from lichen.node.runtime.context import Context
 from lichen.node.tasks import wait_at_most

@@ -37,7 +37,7 @@ from lichen.features.reach.routers import (
 )
 from lichen.features.reach.way import PERMANENT_SETTING
 from lichen.node.net.http import HttpRequest, HttpResponse, exchange
-from lichen.node.net.monitor import source_address
+from lichen.node.net.own_addresses import source_address
 from lichen.node.net.transports.route import SocketAddress
 from lichen.store.local import Local
 from lichen.wire import pcp, upnp

@@ -19,7 +19,7 @@ from contextlib import suppress
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FellowHeard
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.net.udp import UdpPort
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context

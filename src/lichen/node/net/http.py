@@ -42,7 +42,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.listening import listening_time, peer_timeout
-from lichen.node.net.monitor import WORLD, global_ipv6, source_address
+from lichen.node.net.own_addresses import WORLD, global_ipv6, source_address
 from lichen.node.net.transports.route import (
     NEEDS_TOR,
     NOT_PUBLIC,

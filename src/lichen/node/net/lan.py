@@ -25,7 +25,7 @@ from lichen.gossip import events
 from lichen.node.net.beeps import Beeps
 from lichen.node.net.failures import DENIAL
 from lichen.node.net.listeners import Listeners
-from lichen.node.net.monitor import Network, own_networks
+from lichen.node.net.own_addresses import Network, own_networks
 from lichen.node.net.udp import UdpPort
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context

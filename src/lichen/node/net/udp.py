@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from lichen.node.logs import log
 from lichen.node.net.failures import DENIAL
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.runtime import limits
 from lichen.system import local_network
 from lichen.system.sockets import share_port, survive_resets

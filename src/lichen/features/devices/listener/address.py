@@ -24,7 +24,7 @@ from msgspec.structs import replace
 from lichen.features.devices.api import ListenerSettings
 from lichen.feed.domains import ascii_host
 from lichen.node.errors import ApiError
-from lichen.node.net.monitor import own_networks
+from lichen.node.net.own_addresses import own_networks
 from lichen.web.guard import HTTPS_PORT
 from lichen.words import N_
 

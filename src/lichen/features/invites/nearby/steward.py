@@ -38,7 +38,7 @@ from lichen.node.invites.guests import Options
 from lichen.node.invites.nearby import shown_name
 from lichen.node.invites.pending_circles import Refusal
 from lichen.node.net.lan import OFF, Lan
-from lichen.node.net.monitor import Network
+from lichen.node.net.own_addresses import Network
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from lichen.feed.addresses import NetAddress, OtherAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.net.monitor import global_ipv6, local_ipv4
+from lichen.node.net.own_addresses import global_ipv6, local_ipv4
 from lichen.node.net.transports.route import Endpoint, Route, Socket
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import Settings
