@@ -42,7 +42,7 @@ FILLINGS = {
     "where": f"WHERE {_BY_KEY}",
     "_BY_KEY": _BY_KEY,
     "sieve": "AND instr(data, ?)",
-    "'>' if found else '>='": ">=",
+    "'>' if channels else '>='": ">=",
     "rank": "0",
     "table": "search",
     "self.name": "circles",

@@ -25,9 +25,9 @@ POLL_S = 0.02
 Pair = tuple[str, str]
 
 
-def pair_of(one: str, other: str) -> Pair:
+def pair_of(name: str, other: str) -> Pair:
     """Return two names in a fixed order. For a link of the script, the first one dials."""
-    first, second = sorted((one, other), key=script.EVERYBODY.index)
+    first, second = sorted((name, other), key=script.EVERYBODY.index)
     return (second, first) if (second, first) in script.LINKS else (first, second)
 
 

@@ -93,12 +93,12 @@ class Tour:
                 for scene in self.scenes:
                     scene.note_switch(name)
                 await peers.switch_off(name)
-            case ("cut", one, other):
-                await peers.links.cut(pair_of(one, other))
-            case ("mend", one, other):
-                for block in blocks_between(peers, (one, other)):
+            case ("cut", name, other):
+                await peers.links.cut(pair_of(name, other))
+            case ("mend", name, other):
+                for block in blocks_between(peers, (name, other)):
                     await self.perform("unblock", block.name, block.other)
-                peers.links.mend(pair_of(one, other))
+                peers.links.mend(pair_of(name, other))
             case ("follow", name, other):
                 await peers.act(name, Follow(peers[other].feed))
             case ("unfollow", name, other):

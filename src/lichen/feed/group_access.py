@@ -48,13 +48,13 @@ class Visibility(IntEnum):
 
     SHOWN = 0
     SILENCED = 1
-    """It counts only for results and balances."""
+    """The message counts only for results and balances."""
     UNINVITED = 2
-    """It is silenced, and its author has the key from nobody who could invite."""
+    """The message is silenced, and its author has the key from nobody who could invite."""
     VOID = 3
-    """Its feed has another key at this point, so it counts for nothing."""
+    """The message's feed has another key at this point, so the message counts for nothing."""
     IGNORED = 4
-    """It is a request of somebody who was removed for good, and will never count."""
+    """The message is a request of somebody who was removed for good, and will never count."""
 
 
 class Record(Hidden, frozen=True):

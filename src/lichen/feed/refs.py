@@ -44,17 +44,17 @@ class Link(msgspec.Struct, frozen=True):
 
 
 def is_feed_id(text: object) -> TypeGuard[FeedId]:
-    """Return whether this is the id of a classic feed."""
+    """Return whether ``text`` is the id of a classic feed."""
     return isinstance(text, str) and _match_feed_id(text) is not None
 
 
 def is_msg_id(text: object) -> TypeGuard[MsgId]:
-    """Return whether this is the id of a classic message."""
+    """Return whether ``text`` is the id of a classic message."""
     return isinstance(text, str) and _match_msg_id(text) is not None
 
 
 def is_blob_id(text: object) -> TypeGuard[BlobId]:
-    """Return whether this is the id of a blob."""
+    """Return whether ``text`` is the id of a blob."""
     return isinstance(text, str) and _match_blob_id(text) is not None
 
 
@@ -65,7 +65,7 @@ def is_link(text: str) -> bool:
 
 
 def is_cloaked_id(text: object) -> bool:
-    """Return whether this is a cloaked message id, as groups have."""
+    """Return whether ``text`` is a cloaked message id, as groups have."""
     return isinstance(text, str) and _match_cloaked_id(text) is not None
 
 

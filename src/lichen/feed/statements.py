@@ -26,7 +26,10 @@ class Statement(Hidden, frozen=True):
     received_ms: float = 0
     received_no: int = 0
     is_silenced: bool = False
-    """Its group does not show it. It is kept, without texts, so that results can be checked."""
+    """The message's group does not show it.
+
+    The message is kept, without texts, so that results can be checked.
+    """
 
     @property
     def type(self) -> JsonValue:

@@ -212,7 +212,7 @@ def _exact_matches(
     by_circle_name: Mapping[str, set[FeedId]],
     viewer: FeedId,
 ) -> set[FeedId]:
-    """Return those whom the viewer gave this name, else all who have it, also in a circle."""
+    """Return the people whom the viewer gave this name, else all who have it, also in a circle."""
     matches = {
         feed: answers_to(feed_names, typed, with_replaced=False)
         for feed, feed_names in names.items()

@@ -91,7 +91,7 @@ def _alphabets(name: str) -> set[str]:
 def _named_like_reader(
     names: Mapping[FeedId, str], bearers: Mapping[str, list[FeedId]]
 ) -> set[FeedId]:
-    """Return those whose name is one of ``READER_NAMES``. ``bearers`` has the people by shape."""
+    """Return the people whose name is one of ``READER_NAMES``. ``bearers`` has them by shape."""
     # Only the ASCII words are compared by shape. The shapes of the others would make every peer
     # load the table of look-alikes.
     shapes = (shape for word in READER_NAMES if word.isascii() for shape in shapes_of(word))

@@ -29,15 +29,15 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     quote: MsgId | None = None
     """The message that it quotes; absent if none."""
     edited: bool = False
-    """Its author has edited it; ``text`` is the last version."""
+    """The author has edited the post; ``text`` is the last version."""
     deleted: bool = False
-    """Its author has deleted it; ``text`` is empty."""
+    """The author has deleted the post; ``text`` is empty."""
     reactions: dict[str, list[FeedId]] | None = None
     """Who reacted, by expression; an empty one is a plain like. Absent in previews."""
     delivery: Delivery | None = None
     """Only for the owner's messages to others. Absent in previews."""
     is_request: bool = msgspec.field(default=False, name="isRequest")
-    """Its author is unknown, and the owner has not written in its conversation."""
+    """The post's author is unknown, and the owner has not written in the post's conversation."""
     earlier: Earlier | None = None
     """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
     subject: str = ""

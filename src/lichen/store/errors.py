@@ -47,13 +47,13 @@ class DataDirLocked(StoreError):
 class NewerFormat(StoreError):
     """A file was written by a later version of this program."""
 
-    def __init__(self, path: Path, found: int, known: int) -> None:
+    def __init__(self, path: Path, version: int, known: int) -> None:
         super().__init__(
             N_(
                 "{path} has data format {found}, but this version only supports formats up to "
                 "{known}.",
                 path=path,
-                found=str(found),
+                found=str(version),
                 known=str(known),
             ),
             N_("Install the newer version again; older ones never change such a file."),

@@ -27,7 +27,7 @@ _STABLE = frozenset(
 )
 """File systems with stable inodes. On others, such as network shares, nothing is concluded."""
 _FAT = frozenset({"exfat", "fat", "fat32", "msdos", "vfat"})
-"""These have no stable inodes, but a move to or from one of them is detectable."""
+"""File systems without stable inodes. A move to or from one of them is still detectable."""
 
 
 class Origin(msgspec.Struct, frozen=True):

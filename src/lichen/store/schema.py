@@ -93,9 +93,9 @@ class Schema(msgspec.Struct, frozen=True):
         """Return the format that this version of the program writes."""
         return len(self.steps)
 
-    def is_newer(self, found: int) -> bool:
-        """Return whether the format number ``found`` is that of a later version of this program."""
-        return self.version < found <= FORMAT_MAX
+    def is_newer(self, version: int) -> bool:
+        """Return whether a format number is that of a later version of this program."""
+        return self.version < version <= FORMAT_MAX
 
 
 def open_file(

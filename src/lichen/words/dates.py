@@ -24,7 +24,7 @@ class NamedZone(Protocol):
 
     @property
     def rules(self) -> dt.tzinfo:
-        """Its offsets from UTC."""
+        """The zone's offsets from UTC."""
 
 
 _CHOICE: ContextVar[Callable[[], NamedZone | None] | None] = ContextVar("zone", default=None)

@@ -60,10 +60,10 @@ class PublishingState(Record, frozen=True):
     phrases: Phrases
 
     @classmethod
-    def of(cls, found: "Publishing") -> Self:
+    def of(cls, publishing: "Publishing") -> Self:
         """Return the result for what ``publishing_of`` has found."""
-        phrases = Phrases.of(found.words, found.remedy)
-        return cls(found.state, str(found.words), str(found.remedy), phrases)
+        phrases = Phrases.of(publishing.words, publishing.remedy)
+        return cls(publishing.state, str(publishing.words), str(publishing.remedy), phrases)
 
 
 class Problem(Record, frozen=True):

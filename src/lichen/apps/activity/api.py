@@ -33,9 +33,9 @@ class Item(Hidden, frozen=True, rename="camel"):
     """The message that caused the item. For an update, the message that it is about."""
     author: FeedId
     received_no: int
-    """Its position in the log, for ``before``. Updates can share one with other items."""
+    """The item's position in the log, for ``before``. Updates can share one with other items."""
     shown_ms: float = msgspec.field(name="timestamp")
-    """Its claimed time, but never later than its receipt."""
+    """The item's claimed time, but never later than its receipt."""
     subject: MsgId | None
     """The post, the gathering or the message that was reacted to. Null for a follow or a name."""
     thread: MsgId | None
@@ -242,7 +242,7 @@ class HookFailure(msgspec.Struct, frozen=True):
     """How the last run of the notification command failed."""
 
     code: int | None
-    """Its exit code; null if a limit stopped it."""
+    """The command's exit code; null if a limit stopped the command."""
     errors: str
     """The beginning of its error output."""
 

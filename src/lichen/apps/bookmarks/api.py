@@ -73,7 +73,7 @@ class SetTag(Request[Published]):
     METHOD = "tags.set"
     id: str
     tag: str
-    """Its id, or a name of at most 40 characters. A new name creates a tag."""
+    """The tag's id, or a name of at most 40 characters. A new name creates a tag."""
     remove: bool = False
 
 
@@ -92,4 +92,4 @@ class ListTagged(StreamRequest[Line]):
     METHOD = "tags.messages"
     READS = "always"
     tag: str
-    """Its name or id."""
+    """The tag's name or id."""

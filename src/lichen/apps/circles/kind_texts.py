@@ -17,7 +17,7 @@ class KindTexts(msgspec.Struct, frozen=True, kw_only=True):
     """A few words that help to choose this kind in the form for a new poll."""
     icon: str
     position: int
-    """Its place among the kinds that the form for a new poll offers."""
+    """The kind's place among those that the form for a new poll offers."""
     labels: tuple[Phrase, ...]
     """The label of each fixed option, in order; empty if the asker writes the options."""
     options_flag: str | None

@@ -20,7 +20,7 @@ class Step(NamedTuple):
     restarts.
     """
     duty: Duty
-    """Its description, which the owner sees while publishing is paused."""
+    """The step's description, which the owner sees while publishing is paused."""
     take: Callable[[], Awaitable[api.Done | None]]
     """Performs it.
 

@@ -75,14 +75,14 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     recipients: list[FeedId] = []
     """Who can read it, if another program has encrypted it for some people instead of a group."""
     has_host_left: bool = False
-    """Its host has left or was removed from its circle, or from a circle that continues that one.
+    """The host has left or was removed from the gathering's circle, or from one that continues it.
 
     A host who only has a new key has not left.
     """
 
     @property
     def readers(self) -> str:
-        """Return its group's id, or its recipients with spaces between them; empty if public."""
+        """Return the group's id, or the recipients with spaces between them; empty if public."""
         return self.group or " ".join(self.recipients)
 
     @property
@@ -96,7 +96,10 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
         return self.is_attending or self.has_said_yes
 
     def is_in_doubt(self, now_ms: float) -> bool:
-        """Return whether its host has left its circle, and it is neither cancelled nor over."""
+        """Return whether the host has left the circle, and the gathering is still on.
+
+        A gathering is on while it is neither cancelled nor over.
+        """
         return self.has_host_left and not (self.cancelled or self.is_over(now_ms))
 
     def is_over(self, now_ms: float) -> bool:

@@ -29,7 +29,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True):
     """The time that its author claims, but no later than its arrival here."""
     author: FeedId
     sequence: int
-    """Its position in its author's feed."""
+    """The message's position in its author's feed."""
     message: MsgId
     reason: str
     follows: str | None

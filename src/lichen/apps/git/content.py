@@ -109,7 +109,7 @@ class Message(msgspec.Struct, frozen=True):
     author: FeedId
     sequence: int
     received_no: int
-    """Its position in this peer's log."""
+    """The message's position in this peer's log."""
     claimed_ms: float
     shown_ms: float
     """The time to show: the claimed one if that is believable, else the time of receipt."""
@@ -129,7 +129,7 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
     upstream: MsgId | None
     """The repository of which it is a fork."""
     recps: tuple[str, ...]
-    """Its readers, or the id of the private group that reads it; empty if it is public."""
+    """The repository's readers, or the id of the private group that reads it; empty if public."""
     created_ms: float
     received_no: int
     founder: FeedId | None = None
@@ -147,7 +147,7 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
 
     @property
     def is_private(self) -> bool:
-        """Return whether its messages and packs are encrypted."""
+        """Return whether the repository's messages and packs are encrypted."""
         return bool(self.recps)
 
     def may_include(self, other: Repo) -> bool:

@@ -21,7 +21,7 @@ class Person(msgspec.Struct, frozen=True, rename="camel"):
 
     feed: FeedId
     cause: Cause
-    """Its kind is ``block``, ``mute``, ``list`` or ``network`` (blocked by enough follows)."""
+    """A cause of kind ``block``, ``mute``, ``list`` or ``network`` (blocked by enough follows)."""
     reasons: dict[FeedId, str]
     """The reason given by each person who blocked or muted them."""
     is_private: bool = False

@@ -26,7 +26,7 @@ ORDER = (MUTE, BLOCK, NETWORK, LIST)
 NEW = "new"
 """The list hides them, and nothing else does."""
 HIDDEN = "hidden"
-"""They are hidden for another cause."""
+"""The person is hidden for another cause."""
 SPARED = "spared"
 """The list does not hide them: it is the owner, or the owner follows them or chose to show them."""
 

@@ -272,11 +272,11 @@ class Named(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     is_followed: bool = False
     """The owner follows them. Like the members below, it is set only with ``closest``."""
     is_similar: bool = False
-    """They had the name before, have it as one word of theirs, or have a look-alike."""
+    """The person had the name before, has it as one word of their name, or has a look-alike."""
     is_contact: bool = False
     """The owner follows them or gave them the name."""
     moved_to: str = ""
-    """Their new id, if the owner has accepted their move and follows it."""
+    """The person's new id, if the owner has accepted their move and follows that id."""
     is_old: bool = False
     """The owner has accepted their move, or one of the owner's circles has replaced this id."""
 
@@ -358,7 +358,7 @@ class ListedPerson(msgspec.Struct, frozen=True, rename="camel", omit_defaults=Tr
     mine: str
     """The owner's relation to them: ``follows``, ``blocks`` or ``none``."""
     theirs: str
-    """Their relation to the owner."""
+    """The person's relation to the owner."""
     introduced_by: list[FeedId]
     """Some of their followers whom the owner follows."""
     looks_like: FeedId | None = None
@@ -426,7 +426,7 @@ class HomeThread(msgspec.Struct, frozen=True):
 
     thread: MsgId
     root: dict[str, Json] | None
-    """Its first message; null if that is missing."""
+    """The thread's first message; null if that is missing."""
     reason: Reason
     replies: int
     hidden: Cause | None
@@ -510,7 +510,7 @@ class Location(msgspec.Struct, frozen=True, rename="camel"):
     circle: str | None = None
     """The circle that its content names."""
     group: str | None = None
-    """Its private group, which may be that of a circle."""
+    """The message's private group, which may be that of a circle."""
     people: tuple[FeedId, ...] = ()
     """The others in its private conversation; the owner alone for a note to oneself."""
     post: dict[str, Json] | None = None

@@ -100,23 +100,26 @@ class MemberRow(Record, Hidden, frozen=True):
     since: Number
     """When they first asked, became hosted, began to leave or left, whichever was last."""
     used_bytes: int
-    """Their own messages, uploads and drafts. Their folder also holds what others wrote."""
+    """The member's own messages, uploads and drafts. Their folder also holds what others wrote."""
     has_words: bool
-    """They have shown that they saved their recovery words."""
+    """The member has shown that they saved their recovery words."""
     is_steward: bool
-    """They are the steward of one of the host's circles."""
+    """The member is the steward of one of the host's circles."""
     needs_address: bool = False
-    """They need the site, but no phone of theirs is signed in at the main address."""
+    """The member needs the site, but no phone of theirs is signed in at the main address."""
     asks_for_words: bool = False
-    """They have asked on the Wi-Fi to see their recovery words on the host's screen."""
+    """The member has asked on the Wi-Fi to see their recovery words on the host's screen."""
     place: str = ""
-    """Their house number, in the newest of the host's circles in which they have one."""
+    """The member's house number, in the newest of the host's circles in which they have one."""
     is_replaced: bool = False
     """Another identity has their place in one of the host's circles."""
     is_stolen: bool = False
     """A circle has declared this key stolen, so its browsers were signed out."""
     asks_to_delete: bool = False
-    """They have asked on the Wi-Fi to move away and delete their posts, which the host confirms."""
+    """The member has asked on the Wi-Fi to move away and delete their posts.
+
+    The host confirms that request.
+    """
     circles: tuple[str, ...] = ()
     """The names of the host's circles that they are in."""
 
@@ -210,7 +213,7 @@ class CloseAddress(OwnRequest[HostingStatus], forbid_unknown_fields=True):
     METHOD = "lichen.closeHostAddress"
 
     address: str
-    """Its origin or host name, or ``wifi``."""
+    """The origin or host name of the address, or ``wifi``."""
 
 
 class GetHosting(OwnRequest[HostingStatus]):

@@ -131,7 +131,10 @@ class Ask(Hidden, frozen=True):
     circle: MsgId
     request: SignedRequest
     state: str = "new"
-    """It is "new" until it is forwarded; then "waiting", "admitted", "withdrawn" or a refusal."""
+    """A request is "new" until it is forwarded.
+
+    Then it is "waiting", "admitted", "withdrawn" or a refusal.
+    """
     place: str = ""
     """The house number for their profile."""
 
@@ -176,7 +179,7 @@ class AddedBrowser(Hidden, frozen=True):
     dismissed_s: float | None = None
     """When a browser first put the notice away. Sessions that begin later get none."""
     has_words: bool = False
-    """It signed in with the recovery words, so it can do that again after any sign-out."""
+    """The browser signed in with the recovery words, so it can do that again after any sign-out."""
 
 
 class MemberRecord(Hidden, frozen=True):
@@ -185,11 +188,11 @@ class MemberRecord(Hidden, frozen=True):
     feed: FeedId
     name: str
     state: Literal["asking", "active", "leaving", "left"]
-    """It changes only in this order."""
+    """The state changes only in this order."""
     since_s: float
     """When that state began."""
     ask: Ask | None = None
-    """Their request to join a first or a further circle."""
+    """The member's request to join a first or a further circle."""
     is_unconfirmed: bool = False
     """The key may have been used elsewhere, so it signs nothing until the member confirms."""
     is_used_elsewhere: bool = False
@@ -199,7 +202,7 @@ class MemberRecord(Hidden, frozen=True):
     has_moved_away: bool = False
     """Hosting has ended because they moved away from their last circle."""
     has_words: bool = False
-    """They have proved that they have their words."""
+    """The member has proved that they have their words."""
     has_seen_words: bool = True
     """The words may have been shown. It defaults to True because records of 0.3.0 do not say."""
     was_left_alone: bool = False

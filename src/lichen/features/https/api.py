@@ -63,7 +63,7 @@ class SiteStatus(Record, frozen=True):
     origin: str = ""
     """The site's address, ``https://HOST[:PORT]``. Empty if there is no site."""
     is_open: bool = False
-    """It accepts visitors, with a certificate that has not expired."""
+    """The site accepts visitors, with a certificate that has not expired."""
     expires_s: Number | None = None
     """When the certificate expires, in Unix time. Null if Lichen has none, as behind a proxy."""
     problem: str | None = None

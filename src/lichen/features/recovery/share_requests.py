@@ -80,7 +80,7 @@ class Helper(msgspec.Struct, frozen=True):
     """One answer, as it is listed for the person who asked."""
 
     number: int
-    """Its position among all answers, from 1."""
+    """The answer's position among all answers, from 1."""
     name: str
     """The name of its sender, which is untrusted."""
     fault: str

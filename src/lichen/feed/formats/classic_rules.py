@@ -91,7 +91,7 @@ def find_content_error(content: object) -> Reason | None:
 
 
 def is_private_text(text: str) -> bool:
-    """Return whether this is canonical base64, ``.box``, and anything more on the same line."""
+    """Return whether ``text`` is canonical base64, ``.box``, and anything more on the same line."""
     base64, dot, suffix = text.partition(".")
     return (
         dot == "."

@@ -208,14 +208,18 @@ class Neighbours:
             cover = cover.plus(self.coverage.of_link(link))
         return cover
 
-    def worth(self, one: Entry | Session, others: Cover) -> Worth:
+    def worth(self, neighbour: Entry | Session, others: Cover) -> Worth:
         """Return what a candidate or a link adds to others."""
-        peer = one.peer
-        feeds = self.coverage.of(peer) if isinstance(one, Entry) else self.coverage.of_link(one)
+        peer = neighbour.peer
+        feeds = (
+            self.coverage.of(peer)
+            if isinstance(neighbour, Entry)
+            else self.coverage.of_link(neighbour)
+        )
         is_only = self.is_friend(peer) and not self.coverage.has(others.once, peer)
         is_first = is_only or self.schedule.is_requested(peer)
         missing = (feeds & ~others.once).bit_count()
-        return Worth(is_first, missing, others.scarce(feeds), one.source == FROM_LAN)
+        return Worth(is_first, missing, others.scarce(feeds), neighbour.source == FROM_LAN)
 
     def rank(self, entry: Entry, cover: Cover) -> tuple[int, Worth, tuple[float, ...]]:
         """Return a candidate's sort key. Dead addresses come last, or they would use all dials."""

@@ -363,7 +363,7 @@ class Ebt:
         return int(min(self._log.audited(feed), self._replication.limit(feed, peer)))
 
     def _is_withheld(self, feed: FeedId, session: EbtSession | None) -> bool:
-        """Return whether this is the own feed while it is guarded or frozen by a fork.
+        """Return whether ``feed`` is the own feed while that is guarded or frozen by a fork.
 
         A guarded host's members get it, since the guard never counts what they have.
         """

@@ -106,27 +106,27 @@ class FollowGraph:
         self.relax(distances, start, hops_max)
         return distances
 
-    def relax(self, found: dict[FeedId, float], start: FeedId, hops_max: int) -> bool:
-        """Propagate the distance of ``start`` to the feeds that it brings nearer, in ``found``.
+    def relax(self, hops: dict[FeedId, float], start: FeedId, hops_max: int) -> bool:
+        """Propagate the distance of ``start`` to the feeds that it brings nearer, in ``hops``.
 
         Return False if a reachable feed became unreachable, which leaves the feeds reached through
-        it wrong in ``found``. That cannot happen if ``found`` held only ``start``.
+        it wrong in ``hops``. That cannot happen if ``hops`` held only ``start``.
         """
         holds = True
-        heap = [(_rank(found[start]), start)]
+        heap = [(_rank(hops[start]), start)]
         while heap:
             rank, node = heappop(heap)
-            distance = found[node]
+            distance = hops[node]
             if _rank(distance) != rank or not 0 <= distance < hops_max:
                 continue
             for target, (value, _) in self._edges.get(node, {}).items():
-                current = found.get(target)
+                current = hops.get(target)
                 if value == FOLLOW and current is not None and 0 <= current <= distance + 1:
                     continue  # most edges
                 candidate = hop_over(distance, value)
                 if current is None or _rank(candidate) < _rank(current):
                     holds = holds and not (candidate < 0 and current is not None and current >= 0)
-                    found[target] = candidate
+                    hops[target] = candidate
                     if 0 <= candidate < hops_max:
                         heappush(heap, (_rank(candidate), target))
         return holds

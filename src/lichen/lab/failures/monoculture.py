@@ -145,9 +145,9 @@ def _restart(world: World) -> None:
 
 
 def lose_room(
-    seed: int, size: int, each: int, count: int = ROOMS, hidden: float = HIDDEN
+    seed: int, size: int, rooms_per_peer: int, count: int = ROOMS, hidden: float = HIDDEN
 ) -> RoomLoss:
-    """Put everybody in ``each`` rooms, and let the largest vanish."""
+    """Put everybody in ``rooms_per_peer`` rooms, and let the largest vanish."""
     follows = community.draw_follows(seed, size)
     world = populate(seed, follows, [None] * size)
     people = list(world.peers)
@@ -164,7 +164,7 @@ def lose_room(
         second = rng.pick([room for room in homes if room is not home] or [home])
         at = rng.within(0.0, 10.0)
         world.at(at, peer.start)
-        world.at(at, rooms.join, peer, (home, second)[:each])
+        world.at(at, rooms.join, peer, (home, second)[:rooms_per_peer])
     world.run(community.SETTLE_S)
     authors = _pick_authors(world, people)
     before = _deliver(world, authors, people)

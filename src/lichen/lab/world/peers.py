@@ -119,7 +119,7 @@ class LabPeer:
         self.disk = Disk(world.ingest_s)
         self._set_up_local_state()
         self.is_silent = False
-        """Its machine is off or asleep: a dial gets no answer, not even a refusal."""
+        """The peer's machine is off or asleep: a dial gets no answer, not even a refusal."""
         self.notices: list[effects.Notify] = []
         self.ends: dict[ConnectionId, End] = {}
         self.dials: dict[str, int] = {}

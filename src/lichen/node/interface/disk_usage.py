@@ -12,7 +12,7 @@ class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
     messages: int
     """The number of stored messages."""
     size: int = msgspec.field(name="bytes")
-    """Their size in bytes."""
+    """The size of the stored messages in bytes."""
     is_limited: bool = False
     """The feed has reached the size limit per feed, and is not fetched further."""
     is_blocked: bool = False

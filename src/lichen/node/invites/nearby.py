@@ -54,21 +54,21 @@ class NearbyInvitation(Hidden, frozen=True, kw_only=True):
     """An invitation as the owner is shown it. Its steward and names are the sender's claims."""
 
     id: str
-    """Its key in the list of heard invitations."""
+    """The invitation's key in the list of heard invitations."""
     steward: FeedId
     name: str
     """The steward's name."""
     title: str
     """The circle's name."""
     has_namesake: bool
-    """Its title looks like that of another invitation, or of one of the owner's circles."""
+    """The invitation's title looks like that of another, or of one of the owner's circles."""
 
 
 class OwnInvitation(Protocol):
     """An invitation that the owner has opened, as pages show it."""
 
     until_s: float
-    """Its end, in Unix time."""
+    """The end of the invitation, in Unix time."""
 
     @property
     def is_full(self) -> bool:

@@ -20,7 +20,7 @@ class Rejection(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     last: int | None = None
     """All messages from ``sequence`` to this one were rejected."""
     line: int | None = None
-    """Its line in a file of JSON messages."""
+    """The message's line in a file of JSON messages."""
     byte: int | None = None
     """The end of its record in the log of a JavaScript peer."""
 
@@ -37,6 +37,6 @@ class ImportNote(msgspec.Struct, frozen=True):
     """A warning for the owner."""
 
     words: str
-    """Its text in English."""
+    """The warning's text in English."""
     phrase: Json
     """The same in a form that can be translated."""

@@ -87,7 +87,7 @@ class BackupPart(NamedTuple):
     """What a feature keeps in a folder of its own, and adds to the automatic backups."""
 
     folder: str
-    """Its name in the data folder. If there is no such folder, nothing is saved."""
+    """The folder's name in the data folder. If there is no such folder, nothing is saved."""
     setting: str
     """Says whether the feature was in use, so that a restore can tell if this part is missing."""
     saver: "Callable[[Path, Path, str, Keyring], hooks.BackupSaver]"
@@ -114,7 +114,7 @@ class Feature(NamedTuple):
     title: str
     """The heading of its methods in the reference, and the title of its ``work``."""
     methods: "Mapping[str, Method]"
-    """Its methods of the local API, by name."""
+    """The feature's methods of the local API, by name."""
     commands: "Mapping[Phrase, Mapping[str, tuple[str, Phrase]]]"
     """Maps the title of a help section to ``{command name: (module, line of help)}``."""
     pages: "Sequence[Page]" = ()

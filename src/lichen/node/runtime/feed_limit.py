@@ -65,7 +65,7 @@ class Tie(msgspec.Struct, frozen=True, rename="camel"):
     """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write
     a message or propose a deal."""
     group: str | None = None
-    """Its id, if it is a private group."""
+    """The group's id, if the tie is a private group."""
     unsettled: tuple[Phrase, ...] = ()
     """If the feed is the owner's: a sentence for each thing to settle there, such as a debt."""
 

@@ -481,7 +481,7 @@ class Service:
         return self.listeners.addresses() if self.listeners else []
 
     def awaits_first_message(self, store: Store) -> bool:
-        """Return whether this is the own store, and can sign its first message after a return.
+        """Return whether ``store`` is the own one, and can sign its first message after a return.
 
         A return is a restore, an import or a copy. ``first_message.py`` then warns the person
         first. It passes the store that is about to sign, because a host has several.

@@ -43,7 +43,7 @@ class Visitor(Link):
         """Whether it has asked to be listed. This counts only while it is a member."""
         self.has_left = False
         self.helper_proofs: dict[str, str] = {}
-        """Its unchecked proof for each poster whose requests it takes, by tag."""
+        """The visitor's unchecked proof for each poster whose requests it takes, by tag."""
         self.ends: dict[int, End[Visitor]] = {}
         self.unended: set[int] = set()
         self.questions: dict[int, asyncio.Future[bytes]] = {}

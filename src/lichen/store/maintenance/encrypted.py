@@ -349,13 +349,13 @@ class Verification:
 
 
 def rank_backups(
-    found: Sequence[FoundBackup], identity: Identity, plain: Sequence[Candidate] = ()
+    backups: Sequence[FoundBackup], identity: Identity, plain: Sequence[Candidate] = ()
 ) -> list[Candidate]:
     """Return the backups that may be an identity's, best first. Blocks.
 
     If there is a choice, each encrypted one is read completely, since its manifest comes last.
     """
-    own = [backup for backup in found if backup.belongs_to(identity) or not backup.is_readable]
+    own = [backup for backup in backups if backup.belongs_to(identity) or not backup.is_readable]
     if len(own) == 1 and not plain:
         return [Candidate(own[0].path, own[0].created_ms)]
     return rank([*(_read_candidate(backup, identity) for backup in own), *plain])

@@ -180,7 +180,7 @@ class PrivateReadersView:
     title = N_("Private messages")
     version = 2
     visibilities = frozenset(Visibility)
-    """It stores nothing of groups, so silence must not rebuild it."""
+    """The view stores nothing of groups, so silence must not rebuild it."""
     schema = """
         CREATE TABLE private_readers(
             feed INTEGER NOT NULL, readers BLOB NOT NULL,

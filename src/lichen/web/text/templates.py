@@ -35,9 +35,9 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
     return {"_": gettext, "ngettext": partial(ngettext, words)}
 
 
-def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
+def ngettext(words: Words, singular: str, plural: str, n: int, /, **values: object) -> Markup:
     """Return the form of a text that suits a number, which also fills ``%(num)s``."""
-    translated = words.ngettext(one, many, n)
+    translated = words.ngettext(singular, plural, n)
     num = words.number(n)
     if not values:
         return _fill_cached(translated, num=num)

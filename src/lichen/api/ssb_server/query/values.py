@@ -58,9 +58,9 @@ def is_truthy(value: object) -> bool:
     return value is not UNDEFINED and not (type(value) is float and math.isnan(value))
 
 
-def is_same(one: object, other: object) -> bool:
-    """Return ``one === other`` for values parsed separately: lists and objects always differ."""
-    return one == other and type_of(one) == type_of(other) and not isinstance(one, list | dict)
+def is_same(left: object, right: object) -> bool:
+    """Return ``left === right`` for values parsed separately: lists and objects always differ."""
+    return left == right and type_of(left) == type_of(right) and not isinstance(left, list | dict)
 
 
 def to_text(value: object) -> str:
@@ -86,11 +86,11 @@ def to_number(value: object) -> float:
     return float(text or 0) if not text or _DECIMAL.fullmatch(text) else math.nan
 
 
-def comparable(one: object, other: object) -> tuple[str, str] | tuple[float, float]:
+def comparable(left: object, right: object) -> tuple[str, str] | tuple[float, float]:
     """Return what ``<`` compares: two texts if neither is a number, boolean or null."""
-    if isinstance(one, (str, list, dict)) and isinstance(other, (str, list, dict)):
-        return _units(to_text(one)), _units(to_text(other))
-    return to_number(one), to_number(other)
+    if isinstance(left, (str, list, dict)) and isinstance(right, (str, list, dict)):
+        return _units(to_text(left)), _units(to_text(right))
+    return to_number(left), to_number(right)
 
 
 def order_key(value: object) -> bytes:

@@ -68,7 +68,7 @@ class CircleSummary(Result, frozen=True):
     parent: MsgId | None
     """The wider circle in which it says that it has a seat. This gives no rights."""
     is_continued: bool = False
-    """Its deputy continues it as a new circle."""
+    """The circle's deputy continues it as a new circle."""
     reverted_to: MsgId | None = None
     """If it is a continuation that was undone by removing the deputy for good: the circle that
     holds again.

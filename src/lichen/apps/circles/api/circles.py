@@ -117,7 +117,10 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     signed_up: list[FeedId] | None = None
     """The members who would lose a shift or a slot by leaving. Null in the JSON of pages."""
     overdue_voters: list[FeedId] | None = None
-    """Those whose removal would drop an answer to an overdue poll. Null in the JSON of pages."""
+    """The people whose removal would drop an answer to an overdue poll.
+
+    Null in the JSON of pages.
+    """
     leavers: list[FeedId] = []
     """Those of ``members`` who have left, which the minutes do not record yet."""
     key_change: KeyChange | None = None
@@ -410,7 +413,7 @@ class RemoveForGood(PeopleRequest):
     anyway: bool = False
     """Removes them even if somebody who would lose the key has not settled their account."""
     is_replaced: bool = False
-    """They will come back with new keys, which take over their balances."""
+    """The removed people will come back with new keys, which take over their balances."""
 
 
 class Unseat(PeopleRequest):

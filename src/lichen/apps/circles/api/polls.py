@@ -43,7 +43,10 @@ class Option(Result, frozen=True):
     """When a date or a shift begins."""
     end_ms: int | None = None
     is_day: bool | None = None
-    """It is a whole day. If null, it is one if it begins with a day in the zone of the poll."""
+    """The option is a whole day.
+
+    If null, the option is a whole day if it begins with a day in the zone of the poll.
+    """
     has_begun: bool = False
     """For a shift: it can be neither taken nor given up. A whole day stays open until it ends."""
     unseen: int = 0
@@ -113,7 +116,10 @@ class PollSummary(Result, frozen=True):
     is_request: bool = False
     """In the list of all polls: an unknown person asks it outside the owner's circles."""
     is_withdrawn: bool = False
-    """It takes no answers and has no closer. Its state stays, since a close would still count."""
+    """The poll takes no answers and has no closer.
+
+    The poll's state stays, since a close would still count.
+    """
     next_shift: int | None = None
     """In a rota, the index of the next shift of the owner or their guests that is not over."""
     so_far: Verdict | None = None
@@ -128,18 +134,19 @@ class PollSummary(Result, frozen=True):
     The largest share is first. The totals that a delegate reports count as one answer.
     """
     has_fallen_short: bool = False
-    """It is a pledge that was met when it closed, but too few of its people are still in it."""
+    """The poll is a pledge that was met at its close, but too few of its people are still in it."""
     is_cancelled: bool = False
     """The gathering on its chosen date is cancelled."""
     is_in_old_circle: bool = False
     """A deputy's continuation has taken the place of its circle."""
     is_reached: bool = False
-    """It is a pledge without a verdict that has enough for its highest step. That is not final.
+    """The poll is a pledge without a verdict that has enough for its highest step.
 
-    For a copy: the top poll is stored here, counts the copy's totals, and has enough.
+    That is not final. For a copy: the top poll is stored here, counts the copy's totals, and has
+    enough.
     """
     has_result_so_far: bool = False
-    """It is an overdue proposal, choice or date poll, and ``so_far`` lacks only the close."""
+    """The poll is an overdue proposal, choice or date poll; ``so_far`` lacks only the close."""
     seen_correction: TextRow | None = None
     """A correction that every answer has seen. Show it in place of the title and the body."""
 
@@ -173,9 +180,9 @@ class AnswerRow(Result, frozen=True):
     """
     is_withdrawn: bool
     is_acting: bool
-    """Its author takes part in a pledge at the step that is met, or would be so far."""
+    """The answer's author takes part in a pledge at the step that is met, or would be so far."""
     is_done: bool
-    """Its author has done their part of a pledge."""
+    """The answer's author has done their part of a pledge."""
     seat: str | None
     """The name of the circle for which its author answers."""
     totals: list[int] | None

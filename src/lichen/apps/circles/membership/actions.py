@@ -488,7 +488,7 @@ _PUBLIC_INVITE_HINT = N_("Make a link to it, or tell people its id.")
 
 
 def _admissible(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[FeedId]:
-    """Return those who are not removed for good, and whose peer can use the group's newest key."""
+    """Return the people not removed for good whose peer can use the group's newest key."""
     return [feed for feed in people if peer.circles.can_admit(circle, feed)]
 
 

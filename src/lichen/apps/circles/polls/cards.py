@@ -65,7 +65,7 @@ class Row(Hidden, frozen=True, kw_only=True):
     """The date was added after the owner's answer."""
     is_winner: bool
     is_locked: bool
-    """Its button is disabled."""
+    """The option's button is disabled."""
     field: str
     """The form field that its button sends: choice, add or drop.
 

@@ -78,7 +78,10 @@ class ListedIssue(Issue):
     """An issue or pull request in a list."""
 
     lacks_base: bool = False
-    """It is an open pull request whose base is no branch. ``git.issues.edit`` sets another."""
+    """The entry is an open pull request whose base is no branch.
+
+    ``git.issues.edit`` sets another base.
+    """
 
 
 class IssueWithRevisions(ListedIssue):

@@ -52,7 +52,7 @@ class Split(Struct, frozen=True, rename="camel"):
     reserved: dict[FeedId, Decimal] = {}
     """What the owner's unconfirmed entries ask of those left out. It counts towards the limit."""
     replaced: list[FeedId] = []
-    """Those asked now who have a new key in a later circle that continues the account's.
+    """The people asked now who have a new key in a later circle that continues the account's.
 
     In this account, only their old key can confirm a share.
     """

@@ -87,7 +87,7 @@ class Bill(Hidden, frozen=True):
         return self.people_digest == people_digest([self.author, *payers])
 
     def may_be_among(self, people: Collection[FeedId]) -> bool:
-        """Return whether it is split among these people, as far as its shares tell."""
+        """Return whether the bill is split among ``people``, as far as its shares tell."""
         if self.people_digest is not None:
             return self.people_digest == people_digest(people)
         payers = {share.payer for share in self.shares}

@@ -123,9 +123,9 @@ class Payment(Entry, frozen=True, kw_only=True):
     """An account entry that pays for a deal."""
 
     corrected: Decimal
-    """Its amount after confirmed corrections."""
+    """The entry's amount after confirmed corrections."""
     advice: Advice | None
-    """Its conflict with another entry, such as a second payment of the same price; or null."""
+    """The entry's conflict with another, such as a second payment of the same price; or null."""
 
 
 class CaseWithPayments(Case, frozen=True, kw_only=True):

@@ -56,7 +56,7 @@ class Step(Struct, frozen=True, rename="camel"):
     act: str
     author: FeedId
     sequence: int = 0
-    """Its position in its author's feed."""
+    """The message's position in its author's feed."""
     at_ms: float = 0
     text: str = ""
     due: date | None = None

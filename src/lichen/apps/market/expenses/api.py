@@ -302,7 +302,7 @@ class Person(Hidden, frozen=True, kw_only=True, rename="camel"):
     has_left: bool
     earlier_keys: Sequence[FeedId]
     is_updated: bool
-    """Their Lichen has said that it can show expenses. Until then, their shares wait."""
+    """The person's Lichen has said that it can show expenses. Until then, their shares wait."""
 
 
 class CirclePeople(Hidden, frozen=True, kw_only=True):

@@ -36,11 +36,11 @@ class Item(Hidden, frozen=True):
     by the steward, or ``gone``: closed, expired or unlisted.
     """
     has_expired: bool = False
-    """It is listed but its time is up, so it is called expired rather than unavailable."""
+    """The offer is listed but its time is up, so it is called expired rather than unavailable."""
 
     @property
     def is_withheld(self) -> bool:
-        """Return whether its card shows neither title nor picture."""
+        """Return whether the offer's card shows neither title nor picture."""
         return self.status == "hidden" or self.offer.is_deleted
 
     def heading(self, words: Words) -> str:
@@ -50,7 +50,7 @@ class Item(Hidden, frozen=True):
         return clean_line(self.offer.title, HEADING_CHARACTERS_MAX)
 
     def line(self, words: Words) -> str:
-        """Return its terms, or why it cannot be asked for."""
+        """Return the offer's terms, or why it cannot be asked for."""
         return describe_item(self.offer, "expired" if self.has_expired else self.status, words)
 
 

@@ -58,7 +58,7 @@ class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
     way: str = "give"
     """``give``, ``lend``, ``sell`` or ``help``."""
     kind: str = ""
-    """Its category, such as ``tools``, or empty."""
+    """The category of the offer or need, such as ``tools``, or empty."""
     text: str = ""
     area: str = ""
     image: str | None = None
@@ -77,7 +77,7 @@ class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
 
     @property
     def comes_back(self) -> bool:
-        """Return whether it is a thing to borrow, which is on offer again after each deal."""
+        """Return whether the offer is a thing to borrow, and so on offer again after each deal."""
         return (self.side, self.way) == ("have", "lend")
 
 
@@ -103,7 +103,10 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
     latest: MsgId | None = None
     """The newest version, if that is another one. This one is then closed."""
     is_deleted: bool = False
-    """Its author has deleted its card in the chat. It is closed, and has no texts or picture."""
+    """The author has deleted the offer's card in the chat.
+
+    The offer is closed, and has no texts or picture.
+    """
 
     @property
     def newest(self) -> MsgId:

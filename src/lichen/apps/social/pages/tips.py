@@ -57,7 +57,7 @@ class Tip(msgspec.Struct, frozen=True):
     path: str
     text: str
     can_end: bool = True
-    """It can be dismissed for good, and not only put off."""
+    """The tip can be dismissed for good, and not only put off."""
 
 
 LINK = Tip("link", "ticket", "/welcome", N_("Open the invite that you came with."))

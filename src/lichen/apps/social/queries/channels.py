@@ -64,18 +64,18 @@ def list_channels(store: Records, network: SocialNetwork, before: int | None = N
 def channels_beginning(store: Records, text: str) -> list[str]:
     """Return the channels whose names start with a text, sorted by name."""
     prefix = normalize_channel(text)
-    found: list[str] = []
+    channels: list[str] = []
     # A channel has a row for each post. Asking for the next name each time skips those rows.
-    while prefix is not None and len(found) < CHANNELS_MAX:
-        lower_bound = found[-1] if found else prefix
+    while prefix is not None and len(channels) < CHANNELS_MAX:
+        lower_bound = channels[-1] if channels else prefix
         ((channel,),) = store.views.read(
-            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if found else '>='} ?",  # noqa: S608 (constant SQL)
+            f"SELECT min(channel) FROM social_channels WHERE channel {'>' if channels else '>='} ?",  # noqa: S608 (constant SQL)
             (lower_bound,),
         )
         if not isinstance(channel, str) or not channel.startswith(prefix):
             break
-        found.append(channel)
-    return found
+        channels.append(channel)
+    return channels
 
 
 def shown_channels(store: Records, network: SocialNetwork, names: Sequence[str]) -> list[Channel]:

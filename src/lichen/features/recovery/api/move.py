@@ -65,7 +65,7 @@ class MoveTask(Record, Hidden, frozen=True):
     """The kind in English words."""
     name: str
     path: str
-    """Its page in the web app."""
+    """The page of the item in the web app."""
     people: tuple[FeedId, ...] = ()
     """The people whom it involves."""
 
@@ -82,7 +82,7 @@ class MoveCircle(Record, Hidden, frozen=True):
     heir: FeedId | None
     """To whom it was handed over; null if it was not."""
     needs_new_group: bool
-    """It is private, and the new identity does not decrypt the old one's last messages.
+    """The circle is private, and the new identity does not decrypt the old one's last messages.
 
     So the owner can return only if it is continued in a new group.
     """
@@ -101,7 +101,10 @@ class MoveRepository(Record, Hidden, frozen=True):
     is_offered: bool = False
     """The move can hand it over, provided that the move publishes a claim."""
     is_in_circle: bool = False
-    """Its readers are a private circle or group, which the new identity must join first."""
+    """The repository's readers are a private circle or group.
+
+    The new identity must join that circle or group first.
+    """
     is_handed_over: bool = False
 
 
