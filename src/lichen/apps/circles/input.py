@@ -61,7 +61,11 @@ HOUR_MS = DAY_MS // 24
 DURATION_DAYS = 7
 """A poll is open until the end of this many days after today, unless the asker says otherwise."""
 LEAD_DAYS = 3
-"""A date poll ends this many days before its first date if it can. Its close takes a day more."""
+"""By default, a date poll's deadline is this many days before its first date, if time allows.
+
+The result can take one of these days, since the peer waits that long for answers that are on their
+way before it closes the poll (``GRACE_MS`` in ``polls/duties.py``).
+"""
 NOTICE_MS = 6 * HOUR_MS
 """With less than this left of today, a poll about tomorrow stays open until its first date."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
@@ -328,6 +332,8 @@ def parse_guest(text: str, known: Iterable[str]) -> str:
     """
     name = parse_line(text)
     alike = [guest for guest in known if plain_name(guest) == plain_name(name)]
+    # Several known guests can look alike. A name that already matches one of them stays as typed,
+    # since the last look-alike could be another guest.
     is_known = any(guest.casefold() == name.casefold() for guest in alike)
     return alike[-1] if alike and not is_known else name
 

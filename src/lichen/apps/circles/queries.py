@@ -100,6 +100,8 @@ def _without_double_votes(peer: Peer, tally: Tally) -> Tally:
     if not (double_voters := _double_voters(peer, tally)):
         return tally
     recounted = rules.tally(tally.messages, tally.circle, double_voters)
+    # Only the counts are taken over. The recount lacks the fields that ``corrections.py`` and
+    # ``versions.py`` add afterwards, such as ``withdrawal`` and ``versions``.
     return replace(tally, count=recounted.count, latest=recounted.latest)
 
 
@@ -277,7 +279,8 @@ def originals(peer: Peer, tally: Tally) -> list[Tally]:
         old = tally_of(peer, key)
         if old is None or old.circle is None or old.circle.group != circle.group:
             break
-        # Whether the continuation holds does not matter: an undone one must not decide again.
+        # This includes the circles before a continuation that was undone: a poll that was repeated
+        # there must not get a second verdict either.
         continued = {earlier.id for earlier in continued_circles(peer, circle)}
         if old.poll.kind != tally.poll.kind or old.circle.id not in continued:
             break
@@ -341,7 +344,8 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> Refusal | None:
         return "withdrawn"
     if poll.circle is not None and circle is None:
         return "no-circle"
-    # Being listed is not enough: a steward can list anybody, and a leave may be unrecorded.
+    # The owner must be in the minutes as a member, and also have joined themselves: a steward can
+    # record anybody as a member, and may not have recorded yet that the owner has left.
     if circle is not None and not (own in circle.members and circle.has_joined(own)):
         return "not-a-member"
     if circle is None and electors(tally) and own not in electors(tally):
@@ -472,8 +476,8 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     is_full = poll.kind.traits.has_slots and not open_slots(tally, now_ms)
     if is_addressed and not is_full and why_not_answer(tally, own, now_ms) is None:
         last = _last_answer_of(tally, own)
-        # The owner is asked anew if the closer has promised not to count their answer, or dates
-        # were added since.
+        # An answer has to be given again if whoever closes the poll has left it out for good
+        # (``is_omitted``), or if the poll has got further dates since (``unseen``).
         is_answered = last is not None and not tally.is_omitted(last) and not last.unseen
         if not (is_answered or answered_elsewhere(peer, tally) or asked_again(peer, tally)):
             return ANSWER
@@ -596,8 +600,9 @@ def _is_passed_from(parent: Tally, copy: Poll) -> bool:
     circle = parent.circle
     if circle is None or not parent.poll.counts_people:
         return False
-    # Anybody can found a circle that lists a seat, and put a copy into it. So the delegate must
-    # have founded the wider circle, or have published a request to it.
+    # Anybody can found a circle whose minutes name somebody as a delegate, and put a copy into it.
+    # So the delegate must have taken part themselves: as the wider circle's founder, or with a
+    # message that asks to join or leave it (``Circle.requests``).
     if copy.asker != circle.founder and copy.asker not in circle.requests:
         return False
     return any(entry.state.seats.get(copy.asker) == copy.circle for entry in circle.minutes)

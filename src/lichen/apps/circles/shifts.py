@@ -41,7 +41,7 @@ _NUMBERED = re.compile(r"(?i)set \d\d?(?: |$)")
 
 
 class Shift(Hidden, frozen=True):
-    """A slot with a date."""
+    """A slot with a date. The base class keeps its fields out of logs and tracebacks."""
 
     name: str
     span: Span

@@ -50,8 +50,9 @@ def read_times(
     end = typed["end"]
     # An empty start is left to ``actions.py``, which knows whether one is needed.
     if not start or all(_EXACT.fullmatch(text) for text in typed.values() if text):
-        # The form shows a space where its details have a "T". With the "T" restored, an untouched
-        # time has its old digest, and is not published again.
+        # The form shows "2030-05-04 10:00" for a time that ``actions.details_of`` writes with a
+        # "T". ``pages.save`` finds the changed fields by comparing each with a digest of that text,
+        # which the form carries. Without the "T", an untouched time would count as changed.
         return {name: _EXACT.sub(r"\1T\2", text) for name, text in typed.items()}, None
     zone_name = form.get("zone", "").strip()
     zone = parse_zone(zone_name) if zone_name else local_zone(is_needed=True)

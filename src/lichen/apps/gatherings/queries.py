@@ -4,12 +4,12 @@ The view (``view.py``) has each author's latest value of each field. This module
 and builds a ``Gathering``, for the pages, methods, reminders and news. Its *host* is its organiser.
 Its *readers* are empty if it is public, and otherwise name a private group or some people.
 
-Anybody may change a gathering, and the latest change of each field wins, as in Patchwork. People
-whom the owner *hides*, by a mute, a block or other people's blocks, are not counted as attendees.
-They can change only their own gatherings, and those whom the owner blocks not even these. The
-*trusted* version of a gathering has only the changes of its host and of people whom the owner
-knows; reminders use it. In a circle that the owner has joined, no fellow member is hidden or
-blocked in this sense (``fellows.py``).
+Anybody may change a gathering, and the latest change of each field wins, as in Patchwork, another
+Scuttlebutt client. People whom the owner *hides*, by a mute, a block or other people's blocks, are
+not counted as attendees. They can change only their own gatherings, and those whom the owner blocks
+not even these. The *trusted* version of a gathering has only the changes of its host and of people
+whom the owner knows; reminders use it. In a circle that the owner has joined, no fellow member is
+hidden or blocked in this sense (``fellows.py``).
 
 If the asker of a date poll hosts its gathering, those who said yes to its start are *expected*
 until they answer the gathering. They are not attendees, since they have signed nothing about it.
@@ -18,8 +18,8 @@ A *community* is a circle together with the circles that continue it. It knows w
 which keys were *replaced* by a member's new one. Whoever is *removed for good* is shut out of a
 private circle's group.
 
-Private gatherings are left out where private.db cannot be read: for a public token, in a locked
-data folder, and during a rebuild.
+Private gatherings are left out where private.db cannot be read: for a program whose API token may
+read only public data, in a locked data folder, and during a rebuild.
 """
 
 import asyncio
@@ -433,8 +433,9 @@ def _in_community(
 ) -> Iterator[Gathering]:
     """Yield the gatherings of one circle, or of none, with what became of hosts and attendees."""
     community = community_of(peer, circle_id)
-    # An ordinary member may have continued the circle in the same group. If the owner has joined
-    # that continuation, it lists these gatherings too, so leaving it counts as well.
+    # Not only the deputy can continue a circle in its group. Any member can, but that makes a
+    # separate community. If the owner has joined it, it lists these gatherings too, so a host who
+    # has left either community counts as having left.
     communities = [community, followed_community(peer, community.latest)] if community else []
     for gathering in gatherings:
         has_host_left = _has_left(gathering.host, communities)

@@ -1,11 +1,12 @@
 """Pure rules for the value of one ref, given the claims that maintainers have made on it.
 
 A *claim* is the object id that one push gives the ref, or None for a deletion. ``Clocks`` says
-which other claims its author had seen, and which it replaces. A *proposal* is a push that did not
-move the ref for its own author, and replaces nobody else's. One commit *contains* another if it is
-that commit or descends from it. The result must not depend on the order in which messages arrived.
-``repos/refs.py`` calls ``decide`` for each ref, and gives the losers of a conflict refs of their
-own.
+which other claims its author had seen, and which it replaces. A push is a *proposal* if it could
+not move the ref by itself when it was made: its author was no maintainer, or others had to agree.
+Git did not compare it with other people's pushes, so it replaces none of their claims. One commit
+*contains* another if it is that commit or descends from it. The result must not depend on the order
+in which messages arrived. ``repos/refs.py`` calls ``decide`` for each ref, and gives the losers of
+a conflict refs of their own.
 
 The *threshold* is how many maintainers must push a commit. With a threshold of 1, a push replaces
 what its author had applied, and the others are in conflict. With a higher one, each person's last

@@ -188,7 +188,8 @@ class Hold(Part, Source):
     async def read_cause(self) -> str:
         """Return why ``elsewhere`` is asked, as the backup disk is now; see ``HostQuestion``.
 
-        A disk that is back does not end the question, since a copy of it may have been restored.
+        If the backup disk was missing and is plugged in again, the question stays open: the disk
+        has no mark if the host was restored from a copy of it.
         """
         if self.record.cause == "marked":
             return "marked"

@@ -193,7 +193,10 @@ class Member(Source):
 
     @property
     def needs_address(self) -> bool:
-        """Whether they need the site, but no phone of theirs is signed in at the main address."""
+        """Whether the member has to be told the host's main address, to which its links lead.
+
+        That is so if they need the site, but no phone of theirs is signed in at that address.
+        """
         return records.needs_address(self.record, self.sessions)
 
     def used_bytes(self) -> int:
@@ -468,6 +471,7 @@ class Member(Source):
         folder_check = Unchecked()
         service.gate.register(folder_check)
         service.gate.register(self)
+        # ``in_turn`` marks the work as this member's, so that members share the threads fairly.
         with service.context.zone.applied(), service.in_turn():
             async with shared.opening:
                 if not self.should_run:  # it may have changed during the wait for the lock

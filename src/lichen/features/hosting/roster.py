@@ -40,7 +40,10 @@ class Roster:
         self.unreadable: dict[Path, ApiError] = {}
         """The folders without a usable record. They are neither opened nor deleted."""
         self.lock = asyncio.Lock()
-        """Callers of ``add`` and ``delete`` hold it, together with their checks, as for a seat."""
+        """Callers hold it around ``add`` or ``delete`` and the checks that come before.
+
+        One such check is whether the host has room for another member.
+        """
         self._shared = shared
         self._host = shared.host
         self.files = KeptFiles(shared.host, self)
@@ -150,7 +153,8 @@ class Roster:
     async def _prepare(self, folder: Path, key: Identity | None, zone: str) -> Identity:
         """Create the databases without going online, and return the folder's key.
 
-        From this opening on, a copy of the folder is noticed as one.
+        The first opening records the folder as the original (``store/origin.py``), so that a copy
+        that is made later can be told from it.
         """
         service = member_service(self._host, folder, self._shared.terms_for(""))
         service.gate.register(Unchecked())  # so that it signs nothing meanwhile

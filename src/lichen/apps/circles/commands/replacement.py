@@ -45,6 +45,8 @@ _OPTIONS = (
         is_flag=True,
         help=_("Remove the old identity for good, since somebody else may have it."),
     ),
+    # Somebody has "moved" if they have changed to a new identity. For that case, the client reads
+    # this option itself (``cli/old_keys.py``).
     click.option(
         "--anyway",
         is_flag=True,
@@ -144,7 +146,8 @@ async def _confirm_replacement(
     Return the peer's preview, and whether to remove the old key for good, which a terminal is asked
     if ``for_good`` is not set. ``new`` is None for a link, whose user is not known yet.
     """
-    # With ``FEED`` a name can mean the old key, even if its owner is known to have moved.
+    # The name of somebody who has changed to a new identity usually means their new key. With
+    # ``FEED`` it can still mean the old key, which is the one to replace.
     (old_id,) = await resolve_people(client, [old], FEED)
     plan = await api.PreviewReplacement(circle, old_id).call(client)
     say = await wording_for(client, plan, plan.circle)

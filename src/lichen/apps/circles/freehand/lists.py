@@ -57,7 +57,10 @@ _HEADING = re.compile(r"\D+:|(?=.*[,;|])\D*\b(?:date|datum|fecha|data|التار
 
 
 class Reading(Hidden, frozen=True):
-    """Options in the released grammar, and what their writer should check."""
+    """Options in the released grammar, and what their writer should check.
+
+    The base class, here and in ``Reader``, keeps the fields out of logs and tracebacks.
+    """
 
     options: list[str]
     notices: list[str]

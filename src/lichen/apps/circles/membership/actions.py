@@ -11,8 +11,9 @@ writes with ``record`` before it releases the lock. The lock is not re-entrant.
 
 A *seat* is a circle's vote in a wider circle. The members who hold it there are its *delegates*,
 and the two circles are called *child* and *parent*. A *continuation* is a new circle that carries
-on an old one. If the old circle's *deputy* founds it, the members follow automatically, and
-removing that deputy for good *undoes* it.
+on an old one. The *deputy* is the member who may take the steward's place in that way: the other
+members then join the continuation automatically. If the old steward removes that deputy *for good*,
+which shuts them out of the group, the continuation is *undone*, and the old circle holds again.
 
 ``service.py`` offers the actions as API methods, and pages and ``duties.py`` call them too. They
 raise ApiError if they refuse. Their result lists what was published, which is nothing if there was
@@ -331,7 +332,8 @@ async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         delegates = [feed for feed in people if feed in (*circle.seats, *circle.applicants())]
-        # A null seat ends the seat, and leaves its delegate a member.
+        # A null seat ends the seat, and leaves its delegate a member. For an applicant it declines
+        # the whole request, so somebody who asked to join with a seat is not admitted either.
         batches = in_batches(delegates, PEOPLE_PER_ENTRY)
         return await record(peer, circle, [{"seats": dict.fromkeys(batch)} for batch in batches])
 
@@ -375,7 +377,8 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
         # ``check_invitable`` has made it for everybody who needs it.
         sent = await peer.groups.invite(group.id, batch, results.name_of(circle), is_lichen=True)
         published.append(sent.key)
-    # Whoever could not read that they were declined will not ask again, so inviting admits them.
+    # Somebody who was declined after the group's key changed may lack the key to read that. They
+    # still wait for an answer and will not ask again, so the steward's invitation admits them.
     declined = [feed for feed in access.declined_unawares(circle) if feed in people]
     if declined and circle.steward == peer.id:
         published += (await admit(peer, api.Admit(circle.id, [*declined]))).messages

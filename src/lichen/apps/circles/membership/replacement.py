@@ -6,10 +6,11 @@ no count ever has both. The entry also passes on the deputy's office and a deleg
 somebody else may have the old key, the steward can remove it *for good*, which shuts it out of the
 circle's group.
 
-The old key's answers stop counting, as those of any removed member do, since peers of released
-versions check a poll's close that way. The new key can answer open polls again, but that does not
-count in one that is *overdue*, past its deadline. So if the old key has answered an overdue poll
-that the steward has to close, it is closed first.
+The old key's answers stop counting, as those of any removed member do. They cannot pass to the new
+key, because released versions of Lichen leave them out when they check the *close*, the message
+that ends a poll with its totals. The new key can answer open polls again, but that does not count
+in one that is *overdue*, past its deadline. So if the old key has answered an overdue poll that the
+steward has to close, it is closed first.
 """
 
 import asyncio
@@ -43,6 +44,7 @@ async def preview(peer: Peer, request: api.PreviewReplacement) -> api.Replacemen
         obstacle=await asyncio.to_thread(access.removal_obstacle, peer, circle),
         is_excluded=old in circle.removals.excluded,
         was_removed=await asyncio.to_thread(_was_removed, peer, circle, old),
+        # Whether the old key's balance of expenses stays behind, in the continued circle's account.
         leaves_balance=circle.continues is not None and circle.group is not None,
         overdue=[tally.shown_text.title for tally in await _overdue_polls(peer, circle, old)],
     )

@@ -62,7 +62,11 @@ class Agenda(msgspec.Struct, frozen=True):
     needs_new_poster: bool
     """The owner, as steward, should replace the printed link with which people ask to join."""
     awaits_host: bool
-    """Phones can use the poster only once the owner has agreed to host their users."""
+    """The owner has yet to agree to host the people who join with the circle's poster.
+
+    The poster is the printed link for asking to join. Somebody with only a phone's browser needs a
+    *host*, whose computer runs their peer, and cannot use the poster until one has agreed.
+    """
     to_keep: Sequence[str]
     """The earlier answers that the owner can repeat, each after the title of its question.
 
@@ -108,7 +112,8 @@ class Agenda(msgspec.Struct, frozen=True):
 
 async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
     """Return what is next for the owner in a circle."""
-    # The notice is a post, so wait until the newest posts, edits and deletions are indexed.
+    # The notice is a post, so wait until the newest posts, edits and deletions are *folded*, that
+    # is, indexed in the views.
     if circle.pin:
         await notices.folded(visit.peer, circle)
     return await asyncio.to_thread(_agenda, visit, circle, await agenda_of(visit, circle))

@@ -16,8 +16,9 @@ blocked, or if it was pushed to an upstream. The *quota* limits the size of all 
 
 A *lineage* is a fork's upstreams, the original first, and then the fork. A *republication* is an
 update that supplies former maintainers' objects, and files of *stand-ins* that describe their
-updates (``stand_ins.py``). A private circle hides, or *silences*, the messages of somebody whom it
-has removed for good, except those that its steward had seen.
+updates (``stand_ins.py``). A private repository can belong to a *circle*, a group of people whose
+*steward* admits and removes its members. If the steward removes somebody for good, that person's
+messages are hidden, or *silenced*, except those that the steward had seen.
 """
 
 import asyncio
@@ -108,7 +109,10 @@ class _Inputs(msgspec.Struct, frozen=True):
     quota: int
     silenced: set[MsgId]
     received: dict[FeedId, int]
-    """How much of the part that counts is here of each former maintainer's feed."""
+    """For each former maintainer, the sequence up to which their feed is stored here.
+
+    It is capped at their last message that counts.
+    """
 
 
 class MirrorBuilder:
@@ -410,7 +414,10 @@ class MirrorBuilder:
             if not batch[0].is_stranger:
                 await self._add_or_bisect(peer, batch)
                 continue
-            for pack_set in batch:  # one by one, so that a stranger's zip bomb is opened only once
+            # A stranger's pack may be a zip bomb, which is costly to check. So their pushes are
+            # added one by one, since bisecting a batch would unpack it repeatedly. A refusal uses
+            # up the author's allowance (``rules.within_allowance``), so the rest is not tried.
+            for pack_set in batch:
                 await self._add_or_bisect(peer, [pack_set])
                 if pack_set.key not in record.taken:
                     break
@@ -532,6 +539,8 @@ def builder_of(peer: Peer, repo_id: MsgId) -> MirrorBuilder:
     """Return the builder of a repository, creating its folder if necessary. Hold ``lock_of``."""
     builders = builders_of(peer)
     if repo_id not in builders or not builders[repo_id].path.exists():
+        # The builders of kept repositories stay, since ``Updater.refresh`` looks for newly arrived
+        # packs only in the builders that are in memory.
         unkept = [
             other_id
             for other_id, builder in builders.items()

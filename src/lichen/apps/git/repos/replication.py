@@ -80,7 +80,7 @@ async def keep(
         record = builder.record
         if rechecks or not record.is_cloned or not record.asked.issuperset(authors):
             record.refused = {}
-            record.unlistable = set()
+            record.unlistable = set()  # objects that had too many files to be listed
             record.is_cloned = True
             record.asked.update(authors)
             builder.save()
@@ -220,6 +220,7 @@ class Updater:
             # The builders that ``_remove`` has reset, or that have not finished an update.
             [key for key, builder in builders_of(peer).items() if builder.mirror is None],
             [read_both(peer, newest, kind) for kind in ("git-update", "git-maintainers")],
+            # Changes when a repository arrives. ``received_no > 0`` is true of every row.
             read_both(peer, "SELECT max(received_no) FROM git_repos WHERE received_no > 0"),
         )
         if state == self._last_state:

@@ -9,8 +9,9 @@ newest. A ledger of bills knows only the present roster. To say why a balance ha
 - A new key takes over the balance of the key that it replaces.
 - A removal for good *silences* the person's latest messages, so that they stop counting.
 
-Each moment is a ``Statement``: a member's own message, or an *entry* in the steward's minutes. Its
-``received_ms`` differs from peer to peer, so no balance depends on a timeline. Nothing here reads.
+Each moment is a ``Statement``: a member's own message, or an *entry* in the *minutes*, the record
+of members that the circle's *steward* keeps. Its ``received_ms`` differs from peer to peer, so no
+balance depends on a timeline. This module does not read the store: its caller passes the circles.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -26,7 +27,7 @@ _ARRIVAL = attrgetter("received_ms")
 
 
 class Timeline(Hidden, frozen=True, kw_only=True):
-    """The messages that have made a roster what it is."""
+    """The messages that have made a roster what it is. The base class keeps them out of logs."""
 
     roster: Roster
     updates: Mapping[FeedId, Statement]
@@ -58,6 +59,7 @@ def read_timeline(
         for old, new in replaced_by(entry).items()
         if roster.person_by_key.get(old) == new
     }
+    # The messages with which members have said that their Lichen can show expenses.
     announcements = [statement for circle in circles for statement in circle.reading_bills.values()]
     updates: dict[FeedId, Statement] = {}
     downgrades = {}
@@ -92,6 +94,7 @@ def read_timeline(
             for circle in in_group
             # Reversed, so that the first entry overwrites later ones.
             for entry in reversed(circle.minutes)
+            # The entry's field ``until`` names the keys that it silences.
             for key in until_in(entry.statement.content)
         },
     )
