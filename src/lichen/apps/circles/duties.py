@@ -7,6 +7,9 @@ is derived from the messages again, so a step that fails or is interrupted is si
 
 No step is taken while the peer is *catching up*, that is, while many messages of its circles have
 yet to be stored or indexed. Counts would then be too low, and closed polls look open.
+
+The *owner* is the person whose peer this is. Publishing is *guarded*, that is, blocked, while the
+peer may lack some of its own messages, as after a restore: a new message could then fork its feed.
 """
 
 import asyncio
@@ -39,6 +42,7 @@ async def perform(peer: Peer) -> bool:
             # A step that has published nothing has chosen to wait, and stays due.
             if name not in taken_names and (done := await take()) and done.messages:
                 taken_names.add(name)
+        # A refused step does not hold up the others, and stays due.
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
     return bool(steps) or peer.circles.is_catching_up()
@@ -50,10 +54,14 @@ async def describe(peer: Peer) -> list[Duty]:
 
 
 async def _due_steps(peer: Peer) -> list[Step]:
+    # Wait briefly until the indexes have the newest messages: those of circles and polls, and that
+    # of people who have moved to a new key.
     await folded(peer)
     await peer.folded(MovesView.name)
     if peer.circles.is_catching_up():
         return []
+    # These are the peers that run on this computer. If they include all voters, no answer can be on
+    # its way, and a close need not wait a day. Only the event loop may ask for them.
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
         # The order matters: a member's new key must take the old one's place before an invitation

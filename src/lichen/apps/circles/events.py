@@ -33,5 +33,8 @@ class News(NamedTuple):
 
 
 def since(what: str, cause: Statement, sentence: Phrase) -> News:
-    """Return an event that is dated by the arrival of ``cause`` on this peer."""
+    """Return an event that is dated by the arrival of ``cause`` on this peer.
+
+    The date that the message claims would not do: one that arrives days late is still news here.
+    """
     return News(what, cause, sentence, cause.received_ms)

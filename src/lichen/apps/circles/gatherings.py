@@ -8,7 +8,8 @@ The *chosen date* is the winner of the close, unless the asker has named another
 the message that says what follows from a poll or settles its tie. A poll's ``readers`` are empty if
 it is public, and else name a private group or the people of a conversation.
 
-The synchronous functions are thread-safe.
+The *owner* is the person whose peer this is. ``polls/results.py`` and the pages show the link, and
+``polls/closes.py`` calls ``move``. The synchronous functions are thread-safe.
 """
 
 import asyncio
@@ -70,7 +71,10 @@ def _is_event_cancelled(peer: Peer, gathering_id: MsgId) -> bool:
 
 
 def unannounced_date(peer: Peer, tally: Tally) -> int | None:
-    """Return the index of a poll's chosen date; None if it has none, or has a gathering."""
+    """Return the index of a poll's chosen date; None if it has none, or has a gathering.
+
+    A circle's agenda lists such a date. Once there is a gathering, that is listed instead.
+    """
     is_date = tally.poll.kind.traits.has_dates and tally.withdrawal is None
     chosen = _chosen_index(tally) if is_date else None
     return None if chosen is None or _gatherings_of(peer, tally) else chosen
@@ -79,8 +83,8 @@ def unannounced_date(peer: Peer, tally: Tally) -> int | None:
 async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
     """Move the gatherings of the owner's poll to the date that a new outcome chooses.
 
-    ``choices`` are those of the outcome, which is not published yet; ``tally`` has the earlier
-    date. Outside a circle, the gatherings that others organise stay. Raises ApiError.
+    Otherwise the poll and its gatherings would show different dates. ``choices`` are those of the
+    outcome, which is not published yet; ``tally`` has the earlier date. Raises ApiError.
     """
     if len(choices) != 1 or choices[0] == _chosen_index(tally):
         return
@@ -89,6 +93,9 @@ async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
         return
     poll = replace(poll, chosen=poll.options[choices[0]])
     for gathering in await asyncio.to_thread(_gatherings_of, peer, tally):
+        # A move is an ordinary edit, signed by the owner. A circle's gathering is shared, and every
+        # member's edits count in it. Outside circles, another organiser's gathering is left to
+        # them: they may not know the owner, and a stranger's edit does not move their reminders.
         if tally.circle is None and gathering.author != peer.id:
             continue
         for app, app_peer in peer.apps():
@@ -108,6 +115,8 @@ def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     is_conversation = bool(readers) and not group_of_readers(readers)
     if not poll.kind.traits.has_dates or chosen is None or is_conversation:
         return None
+    # Another person's gathering does not end the offer: those who said yes are listed as going only
+    # in a gathering of the asker's.
     if any(gathering.author in (poll.asker, peer.id) for gathering in _gatherings_of(peer, tally)):
         return None
     fields: dict[str, str] = {"poll": poll.key}
@@ -151,6 +160,7 @@ def _options(tally: Tally) -> tuple[DateOption, ...]:
     options = []
     for span, people in zip(dates.spans_of(poll), yes_voters, strict=True):
         end_ms = span.end_ms
+        # Other apps expect a whole day to have an end, which is the start of the next day.
         if span.is_day:
             end_ms = dates.end_of_day(dates.moment_in(span.start_ms, zone).date(), zone)
         options.append(DateOption(span.start_ms, end_ms, span.is_day, tuple(people)))
@@ -160,9 +170,13 @@ def _options(tally: Tally) -> tuple[DateOption, ...]:
 def _gatherings_of(peer: Peer, tally: Tally) -> list[Statement]:
     """Return the gatherings that name a date poll, and have the same readers.
 
-    Anybody can name a poll. In a circle, only the gatherings of present and former members count,
-    and a block or a mute hides none, so that all members see the same. Elsewhere the organiser must
-    be the asker or known to the owner, and not hidden.
+    Anybody can name a poll, but a gathering that Lichen makes of one takes its readers. One with
+    other readers does not announce the date to the people who were asked. Nor may it be moved,
+    which could tell the date of a private poll to outsiders.
+
+    In a circle, only the gatherings of present and former members count, and a block or a mute
+    hides none, so that all members see the same. Elsewhere the organiser must be the asker or known
+    to the owner (followed, or in one of their circles or groups), and not blocked or muted.
     """
     poll = tally.poll
     if not poll.kind.traits.has_dates:

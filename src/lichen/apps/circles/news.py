@@ -83,6 +83,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         *_replacement_rows(peer),
     ]
     left_out_authors = _left_out_authors(peer, network)
+    # These skip the filter below: they wait for the owner's decision for as long as they are open.
     requests = [request for circle in circles for request in _poster_requests(peer, circle)]
     return requests + [
         _item(row)
@@ -122,7 +123,12 @@ def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
 
 
 def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
-    """Return whether a stranger has caused an event. Asking and continuing need no permission."""
+    """Return whether a stranger has caused an event.
+
+    Strangers can cause two of them: anybody can ask to join a circle uninvited, and a former member
+    can start a continuation of it. ``peer.known()`` has those whom the owner follows, and the
+    members of the owner's circles and groups.
+    """
     if news.what == "asks":
         return results.is_unasked(peer, circle, news.cause.author)
     return news.what == "continued" and news.cause.author not in peer.known()
@@ -146,6 +152,7 @@ def _undo_rows(peer: Peer, joined: Sequence[Circle]) -> list[_Row]:
 
 
 def _vacancy_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    """Yield that a circle was handed over to somebody who has left it."""
     # The owner may have become the steward of a circle after leaving it.
     for circle in (*circles, *peer.circles.unfinished()):
         yield from (_circle_row(circle, news) for news in vacancy_news(peer, circle))
@@ -158,6 +165,7 @@ def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> 
                 # The steward's act is news, but must not show the words of a blocked person.
                 title = "" if post.entry.author in network.blocks else title_of(post.entry)
                 yield _Row(news, title, circle_path(circle.id))
+    # The steward is told if an edit by its author has taken the pinned post down.
     for circle in circles:
         yield from (_circle_row(circle, news, "/pin") for news in edit_news(peer, circle))
 
@@ -170,6 +178,8 @@ def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_R
             replaced_in[tally.poll.circle] = peer.replacements(tally.circle)
         for news in poll_news(peer, tally, now_ms):
             person = replaced_in[tally.poll.circle].get(news.cause.author)
+            # The author is an earlier key of the owner, which ``poll_news`` takes for somebody
+            # else.
             if person == peer.id and news.what in _OWN_ACTS:
                 continue
             if not _is_hidden(tally, news, network):
@@ -198,6 +208,7 @@ def _is_hidden(tally: Tally, news: News, network: SocialNetwork) -> bool:
 
 
 def _lost_slot_rows(peer: Peer, circles: Sequence[Circle], now_ms: float) -> Iterator[_Row]:
+    """Yield the owner's slots in an old circle's sign-ups that others took in the continuation."""
     for circle in circles:
         for tally, slot, cause in lost_slots(peer, circle, now_ms):
             news, text = taken_slot(tally, slot, cause)

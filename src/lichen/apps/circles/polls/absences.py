@@ -7,7 +7,10 @@ name the people. None of this plays a part in checking a close.
 
 A *hosted* member uses Lichen on somebody else's computer, and cannot answer while that host is
 away. A *continuation* is a new circle that carries on an old one, and asks its open polls again. A
-*copy* is a poll that a wider circle has passed down; it has an ``origin``.
+*copy* is a poll that a wider circle has passed down; it has an ``origin``. A *feed* is the chain of
+one key's messages. It is *forked* if two different messages have one position in it, and a peer
+that holds one branch takes no messages of the other. The *minutes* are a circle's record of
+members, and the *electors* are the members who may answer a poll.
 
 All but ``unmet`` is thread-safe. See "Missing answers" in docs/reference/circle-rules.md.
 """
@@ -68,6 +71,7 @@ def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     if not (circle and circle.group and deadline_ms and queries.is_overdue(tally.poll, now_ms)):
         return []
     deadline_s = deadline_ms / 1000
+    # The wait is over; see ``UNMET_WAIT_S``.
     if peer.replication.has_stayed_online(deadline_s, UNMET_WAIT_S):
         return []
     unmet_members = peer.replication.unmet(peer.circles.computers([circle]), deadline_s)
@@ -113,6 +117,7 @@ def _with_absent_host(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
     if not peer.statements(POLLS).has_private():
         return set()  # who is hosted is private, and this caller may not read private messages
     deadline_ms = tally.poll.deadline_ms
+    # The period ends at the deadline, since a later absence has kept nobody from answering in time.
     to_ms = min(deadline_ms or now_ms, now_ms)
     # An absence that ended before the poll was asked or last extended does not count: whoever sets
     # a deadline after the host's return may give people less time.
@@ -129,7 +134,9 @@ def _with_absent_host(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
 def _unreached(peer: Peer, tally: Tally) -> set[FeedId]:
     """Return who has not answered, and has another branch of the closer's forked feed.
 
-    Only the closer's peer knows that. A member can feign it, so a close by hand stays possible.
+    These people get none of the closer's new messages. Only the closer's peer knows who they are,
+    so the result is empty on any other. A member can feign another branch, so a close by hand
+    stays possible.
     """
     electors = queries.electors(tally) if tally.closer == peer.id else ()
     people = {*peer.replication.on_other_branch(electors)}

@@ -133,6 +133,7 @@ async def _ask(peer: Peer, poll: Poll, request: api.Ask) -> api.Done:
     if request.group is not None and peer.groups.get(request.group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
     readers = request.group or ""
+    # The readers of a conversation are the sorted ids of its people, including the owner.
     if people:
         readers = " ".join(sorted({peer.id, *people}))
     return await _ask_outside(peer, poll, readers)
@@ -154,11 +155,13 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     circle = None if circle_id is None else await peer.circles.find(circle_id)
     keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, peer, tally, circle)
     poll = poll_to_ask_again(old, now, keeps_shifts=keeps_shifts)
+    # The new poll stands alone: it is no copy, and no version that would take the answers over.
     poll = replace(poll, origin=None, replaces=None)
 
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     # Unless a deadline is typed, an open sign-up without shifts takes its own to another circle.
-    # Any other open poll that moves does so if that is later than the default.
+    # Any other open poll that moves does so if that is later than the default, so that the move
+    # does not shorten the time to answer.
     is_moved_sign_up = old.kind.traits.has_slots and circle_id != old.circle and not old.starts
     keeps_deadline = is_moved_sign_up and old.deadline_ms and queries.is_open(tally, now)
     if request.until or not keeps_deadline:
@@ -170,6 +173,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     if circle is None:
         return await _ask_outside(peer, poll, old.statement.readers)
     check_readers(old, circle, is_chosen=bool(request.circle))
+    # ``_ask_in`` would refuse to count people in a circle without seats.
     counts_people = old.counts_people and bool(circle.seats)
     return await _ask_in(peer, replace(poll, counts_people=counts_people), circle)
 
@@ -201,7 +205,8 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
                 ),
             )
         # Copies at all levels name the first version of the top poll as their origin. Each ends
-        # earlier than the poll above it, which leaves time to close it and report its totals.
+        # earlier than the poll above it, which leaves time to close it and report its totals. If
+        # the child has seats too, the copy is passed down in turn.
         copy = replace(
             poll,
             circle=child.id,
@@ -215,8 +220,13 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
 
 
 async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
-    """Publish the owner's answer, unless it is the same as before. The poll counts as read."""
+    """Publish the owner's answer, unless it is the same as before. The poll counts as read.
+
+    Besides choosing options, a request can ``withdraw`` the answer, say that a pledge is ``done``,
+    or, from a delegate, ``contest`` the report of the seat's other delegate.
+    """
     reason = request.reason.replace("\r\n", "\n").strip()
+    # The wait comes before the lock, so that it holds up no other action.
     await _await_confirmation(peer, request.id)
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
@@ -241,6 +251,7 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         new_answer = SignedAnswer(
             poll.statement, vote, guest=guest, reason=reason, is_done=request.done, saw=saw
         )
+        # This comes first, so that a repeated answer, which publishes nothing, marks the poll too.
         mark_poll_read(peer, tally)
         return await publish_answer(peer, tally, new_answer, last_answer)
 
@@ -265,7 +276,11 @@ def _check_not_completing(tally: Tally, own_id: FeedId, vote: Vote) -> None:
 
 
 def own_guest(tally: Tally, own_id: FeedId, typed: str) -> str:
-    """Return the name of a guest, in the spelling of the owner's earlier answers."""
+    """Return the name of a guest, in the spelling of the owner's earlier answers.
+
+    Each guest has an answer of their own, found by name, so another spelling would add a second
+    guest. "" stands for the owner.
+    """
     earlier_names = (answer.guest for answer in tally.messages.answers if answer.author == own_id)
     return parse_guest(typed, earlier_names)
 
@@ -279,6 +294,7 @@ def check_numbering(tally: Tally, poll_id: str, choices: Sequence[int | str]) ->
     seen = tally.versions.get(MsgId(poll_id), tally.poll)
     new_indexes = versions.shared_options(seen, tally.poll)
     is_renumbered = any(new_indexes.get(index) != index for index in range(len(seen.options)))
+    # An option that is given by its text is looked up in the current version, and so is safe.
     if is_renumbered and any(re.fullmatch(r"[\d\s,]+", str(choice)) for choice in choices):
         command = f"lichen poll show {tally.poll.key[:9]}"
         raise ApiError("refused", DATES_CHANGED, N_("Next: {command}", command=command))
@@ -305,7 +321,8 @@ def check_not_begun(poll: Poll, slots: set[int]) -> None:
 def _with_begun_shifts(poll: Poll, vote: Vote | None, last: SignedAnswer | None) -> Vote | None:
     """Return a vote that keeps the owner's locked shifts, even if it was a withdrawal.
 
-    Raises ApiError if it would add a locked shift.
+    Readers ignore what an answer changes about a locked shift, so who had it stays on record.
+    Raises ApiError if the vote would add a locked shift.
     """
     wanted = {*vote.choices} if vote else set()
     check_not_begun(poll, wanted - rota.slots_of(last))
@@ -357,6 +374,7 @@ async def publish_answer(
     outbox_item = pending_item(peer.id)
     if outbox_item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
         raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
+    # A repeat overwrites nothing, so it succeeds even if its sender did not know of ``last``.
     if is_repeat:
         return api.Done(poll.key, [])
     if outbox_item and not outbox_item.may_replace(last.statement.key if last else None):
@@ -389,6 +407,7 @@ async def publish_about(peer: Peer, poll: Poll, message: Content) -> api.Done:
 async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     """Publish a poll in a circle, with the circle's rule and quorum. Raises ApiError."""
     await asyncio.to_thread(check_not_undone, peer, circle)
+    # Being listed is not enough: a steward can list anybody, and a leave may not be recorded yet.
     if peer.id not in circle.members or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only members can ask in this circle."))
     if poll.counts_people and (not circle.seats or not poll.kind.traits.can_pass_down):
@@ -400,6 +419,8 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     if poll.counts_people and queries.is_overdue(poll, now_ms() + HEAD_START_MS + DAY_MS):
         problem = N_("A question that is passed down needs at least four days.")
         raise ApiError("usage", problem, N_("Each level of circles ends three days earlier."))
+    # A proposal carries the circle's present rule and quorum, unless the asker chose stricter ones.
+    # That keeps a later change of the circle's rules from making it easier to pass.
     poll = proposals.with_rules_of(poll, circle)
     message = content.encode_poll(poll)
     # A poll that repeats an open one of the old circle names it, so that only one of them is
@@ -415,7 +436,10 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
 
 
 async def _ask_outside(peer: Peer, poll: Poll, readers: str) -> api.Done:
-    """Publish a poll outside circles, where there are no seats and no quorum."""
+    """Publish a poll outside circles, where there are no seats and no quorum.
+
+    A quorum is the share of a circle's members who must answer, so it needs a list of members.
+    """
     if poll.counts_people:
         raise ApiError("usage", _NO_SEATS)
     if poll.quorum:
@@ -465,7 +489,11 @@ def _check_circle_holds(peer: Peer, tally: Tally) -> None:
 
 
 def _contest(tally: Tally, own_id: FeedId, refusal: Refusal | None) -> Vote:
-    """Return the report without totals, which keeps that of the other delegate from counting."""
+    """Return the report without totals, which keeps that of the other delegate from counting.
+
+    The wider circle may be unable to read the smaller one, so a seat's two delegates check each
+    other.
+    """
     seat = tally.circle.seats.get(own_id) if tally.circle else None
     # Exactly those who report are refused as "delegate". A close has fixed which reports count.
     if refusal != "delegate" or seat is None or tally.state != OPEN:
@@ -539,7 +567,8 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     choices = parse_choices(poll, request.choices, now)
     maybe = parse_choices(poll, request.maybe, now)
     named_people = parse_people(request.companions)
-    # A companion's replaced key can no longer answer, so the pledge names the new one.
+    # Companions are the people without whom a pledge does not hold. A key that the steward has
+    # replaced by the same person's new one can no longer answer, so the pledge names the new one.
     newest = map(tally.circle.newest_key, named_people) if tally.circle else named_people
     companions = [feed for feed in dict.fromkeys(newest) if feed != peer.id]
     if not _is_valid_choice_count(poll.kind, len(choices)):
@@ -559,6 +588,7 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     voters = [feed for feed in people if rules.voter_of(poll, tally.circle, feed) == feed]
     if people and not {*companions} <= {*voters}:
         raise ApiError("usage", N_("Name only people who can answer this question."))
+    # Without a unit, such as "EUR", a pledge counts people, so each answer adds 1.
     amount = parse_amount(request.amount, poll.unit) if poll.unit else 1
     only_maybe = tuple(index for index in maybe if index not in choices)
     return Vote(choices, only_maybe, amount, tuple(companions))

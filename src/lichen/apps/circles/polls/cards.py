@@ -11,7 +11,8 @@ fixed options, of which the last is the *veto*. The *closer* is who may end the 
 poll that a wider circle has passed down, and a *version* replaces a poll to change its options or
 its asker.
 
-All but ``with_unheard`` is thread-safe.
+The *owner* is the person whose peer this is. The base class ``Hidden`` keeps private texts out of a
+``repr``. All but ``with_unheard`` is thread-safe.
 """
 
 import asyncio
@@ -169,7 +170,10 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     @property
     def has_new_dates(self) -> bool:
-        """Return whether the owner has accepted some dates, and not yet answered added ones."""
+        """Return whether the owner has accepted some dates, and not yet answered added ones.
+
+        The button "None of these" then declines only the added dates, and keeps the others.
+        """
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"
 
@@ -187,13 +191,18 @@ class Card(Hidden, frozen=True, kw_only=True):
         A row shows only a title. So it has no buttons if an answer needs more reading or typing, or
         if it would say no to options that are out of sight. ``kept`` is as in ``shown``.
         """
+        # A row that is on the screen keeps its buttons, whatever has changed, so that none moves
+        # under a finger.
         if kept:
             return self.shown(kept)
         traits = self.poll.kind.traits
+        # These need words for which a row has no room, and so does a duty such as closing the poll.
         if self.is_hidden or self.refusal or self.note:
             return []
         if self.poll.duty not in (None, queries.ANSWER):
             return []
+        # Taking a slot says nothing about the others, so a few will do. An answer to a date poll
+        # says no to each date that it leaves out, so all its dates must fit.
         if traits.has_slots:
             return [row for row in self.rows if not row.is_locked][:ROW_BUTTONS_MAX]
         if traits.is_on_board or self.poll.unit or len(self.rows) > ROW_BUTTONS_MAX:
@@ -212,6 +221,7 @@ class Card(Hidden, frozen=True, kw_only=True):
         """
         if kept:
             return [row for row in self.rows if row.index in kept]
+        # Shifts that have ended are left out, unless all have.
         rows = [row for row in self.rows if row.index not in self.over] or self.rows
         if len(rows) <= ROWS_MAX:
             return rows
@@ -251,6 +261,9 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
     """Return the card of a poll or of its replacement; None if it cannot be counted.
 
     It is also None while the peer is catching up, since the totals could be too low.
+
+    Chats and timelines get their cards here. A peer is *catching up* while many messages of its
+    circles have yet to be stored or indexed.
     """
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
     return None if tally is None else card_of(peer, tally, time.time() * 1000)
@@ -275,6 +288,7 @@ async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
     if (tally := await asyncio.to_thread(queries.tally_of, peer, card.poll.id)) is None:
         return card
     people = closes.awaited_people(peer, tally, now_ms)
+    # Somebody who could not answer is named only once, under ``missing``.
     unheard = [feed for feed in people if feed not in card.missing]
     names = await asyncio.to_thread(member_names, peer, {*card.names, *unheard}, tally.circle)
     return replace(card, unheard=unheard, names=names)
@@ -369,6 +383,7 @@ def _own_vote(tally: Tally, poll: api.PollSummary, own_id: FeedId) -> Vote | Non
     last_answer = queries.own_answer(tally, own_id)
     if last_answer is None or not last_answer.is_personal or tally.is_omitted(last_answer):
         return None
+    # ``lapses_ms`` has the people whose claims to the task still hold.
     is_claim = last_answer.vote == Vote((board.STATUSES.index(board.TAKEN),))
     if poll.task and is_claim and own_id not in poll.task.lapses_ms:
         return None
@@ -408,6 +423,7 @@ def _rows(
         yield Row(
             index=index,
             total=total,
+            # The bar of a slot or a step is full at its own target, ``option.number``.
             most=(option.number if poll.kind.traits.has_targets else full_bar) or 1,
             is_mine=is_mine,
             is_maybe=index in vote.maybe,
@@ -423,6 +439,11 @@ def _rows(
 def _is_locked(
     poll: api.PollSummary, option: api.Option, refusal: Refusal | None, *, is_mine: bool
 ) -> bool:
+    """Return whether the button of an option is disabled.
+
+    The button of the owner's own slot gives it up. So a refusal to answer disables it only if the
+    poll is withdrawn, or the owner is "excluded", that is, removed from the circle for good.
+    """
     if not poll.kind.traits.has_slots:
         return refusal is not None
     if is_mine:  # a slot can be given up after the deadline too
@@ -445,7 +466,10 @@ def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
 
 
 def _winners(tally: Tally) -> Collection[int]:
-    """Return the winning options, or the one with which the asker has settled their tie."""
+    """Return the winning options, or the one with which the asker has settled their tie.
+
+    A *verdict* is the result that the close gives. Until there is one, no option wins.
+    """
     if tally.settled is not None:
         return (tally.settled,)
     return tally.verdict.choices if tally.verdict else ()

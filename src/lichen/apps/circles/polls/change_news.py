@@ -4,6 +4,9 @@ A poll can be withdrawn, corrected in its wording, extended, or replaced by a ne
 has other dates or slots or a new asker and takes the answers over. A *rota* is a sign-up whose
 slots are shifts. ``polls/news.py`` and the app's ``news.py`` collect these events. The short key of
 each, such as "replaced", is part of its id in Activity.
+
+A *copy* is a poll that a wider circle has passed down; it has an ``origin``. The *steward* admits
+and removes a circle's members. ``tally.latest`` has everybody's latest answer, without withdrawals.
 """
 
 from collections.abc import Iterator
@@ -33,6 +36,7 @@ def _changes(tally: Tally, own_id: FeedId) -> Iterator[tuple[str, Statement, Phr
     if not (tally.withdrawal or tally.correction or tally.extension or poll.replaces):
         return
     own_answers = [answer for answer in tally.latest.answers if answer.author == own_id]
+    # A withdrawn poll takes no more answers, so its earlier changes are of no use to anybody.
     if tally.withdrawal is not None:
         if own_answers:
             yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
@@ -51,6 +55,8 @@ def _changes(tally: Tally, own_id: FeedId) -> Iterator[tuple[str, Statement, Phr
         yield "corrected", tally.correction.statement, sentence
     if tally.extension is not None:
         yield "extended", tally.extension, N_("{name} extended a deadline", name=NAME)
+    # The rest is for a new version. A poll whose claim in ``replaces`` is not valid, or names a
+    # poll that is missing here, has no predecessor.
     if tally.predecessor is None:
         return
     if has_lost_slot(tally, own_id):
@@ -85,7 +91,8 @@ def free_shifts(tally: Tally, own_id: FeedId, now_ms: float) -> Iterator[tuple[N
         return
     open_slots = queries.open_slots(tally, now_ms)
     all_shifts = shifts.shifts_of(tally.poll)
-    # A release is a message with the slots that it has freed. Each slot is told by its latest one.
+    # A release is a message with the slots that it has freed: an answer, a leave or a removal. A
+    # slot that was freed several times is told once, by the release that arrived last.
     releases = sorted(rota.releases(tally), key=lambda release: release[0].received_no)
     cause_by_slot = {slot: cause for cause, slots in releases for slot in slots & open_slots}
     for cause in {cause.key: cause for cause in cause_by_slot.values()}.values():
@@ -112,5 +119,8 @@ def taken_slot(tally: Tally, slot: int, cause: Statement) -> tuple[News, str]:
 
 
 def _local_label(shift: shifts.Shift, tally: Tally) -> str:
-    """Return a label with the reader's time of day. A whole day is the same everywhere."""
+    """Return the label of a shift, with its time of day in the reader's zone ("").
+
+    A whole day stays in the poll's zone, since in another its start could fall on another date.
+    """
     return shifts.label_of(shift, dates.zone_of(tally.poll.zone if shift.span.is_day else ""))

@@ -3,6 +3,9 @@
 A *correction* gives a poll a new wording, which is a title and a description. A new *version*
 replaces a poll to change its dates, its slots or its asker, and takes its answers over.
 ``results.py``, ``notes.py`` and ``cards.py`` use this module.
+
+The *owner* is the person whose peer this is. ``tally.count`` has the answers that count, and
+``tally.latest`` everybody's latest, however late. A *close* is the message that ends a poll.
 """
 
 from collections.abc import Iterator
@@ -28,8 +31,10 @@ def correction_row(tally: Tally) -> api.TextRow | None:
 def seen_correction_row(tally: Tally) -> api.TextRow | None:
     """Return the correction that is shown in place of the original wording, or None.
 
-    In a proposal, a choice or a pledge, the original wording is what is decided. The correction is
-    shown instead only while every answer is known to have been given to it.
+    In a proposal, a choice or a pledge, the original wording is what is decided, so that an asker
+    cannot change what people have agreed to. The correction is shown instead only while every
+    answer is known to have been given to it. Other kinds of poll give None, since their
+    ``tally.text`` is the corrected wording already.
     """
     if tally.correction is None or tally.shown_text.reads_like(tally.text):
         return None
@@ -48,8 +53,9 @@ def has_lost_slot(tally: Tally, own_id: FeedId) -> bool:
 
     Only the latest answers count, so answering again ends this.
     """
-    # ``tally.latest`` would lack an answer that has lost all its slots. The owner's own has the
-    # guest "".
+    # ``tally.latest`` would lack an answer that has lost all its slots, which is carried over as a
+    # withdrawal. A guest is somebody for whom the owner signs up, and the owner's own answer has
+    # the guest "".
     last_by_guest = {
         answer.guest.casefold(): answer
         for answer in tally.messages.answers
@@ -62,6 +68,10 @@ def change_notes(tally: Tally, own_id: FeedId) -> Iterator[Note]:
     """Yield notes about the other versions of a poll, and about the owner's outdated answer.
 
     Of the notes about that answer there is at most one, and only while the poll is open.
+
+        slot-lost    a new version has dropped or changed a slot that the owner had taken
+        new-dates    dates were added since the owner answered (``unseen``)
+        corrected    the owner answered an earlier wording; that answer still counts
     """
     poll = tally.poll
     # A steward can withdraw a former member's poll. The withdrawal of a passed-down copy

@@ -4,9 +4,12 @@ These are the API methods ``change``, ``withdraw`` and ``take_over``, which act 
 person whose peer this is. A signed poll cannot be edited, so there are two kinds of change:
 
 - A ``poll-change`` corrects the wording or the names of slots, or extends the deadline.
-- The check of a close depends on the options, and on who may close. So other dates or slots, or
-  another asker, take a new *version*: a poll that names the old one in ``replaces``. The answers
-  carry over to the options that stay (``versions.py``).
+- Other dates or slots, or another asker, take a new *version*: a poll that names the old one in
+  ``replaces``. The answers carry over to the options that stay (``versions.py``).
+
+Versions are needed because a poll ends with a *close*, a list of answers with their totals, which
+every peer checks against the poll's options and its closer. If these could change in place, peers
+with and without the change would disagree on whether the close is valid.
 
 A *sign-up* has slots to take; in a *rota* (``poll.starts``) they are shifts. ``poll.numbers`` has
 the start of each date, or how many people each slot needs. The *steward* of a circle keeps its
@@ -96,8 +99,10 @@ async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int |
         new_version = _replacement(tally, peer.id, request, now)
         names = _new_names(tally, peer.id, request, now)
         if names:
-            # Lichen 0.4.0 ignores ``names``, and sees no correction in a change without a wording.
-            # A later take-over names the latest correction, so the title is repeated.
+            # Lichen 0.4.0 ignores ``names``, so to it a change with nothing else is no correction.
+            # If a later take-over named this change as the wording to keep (``saw``), 0.4.0 would
+            # not find it, and show the original wording. With the title repeated, it is a
+            # correction there too.
             title = title or tally.title
         contents = []
         # A new version has the deadline itself. An empty ``body`` removes the description.
@@ -111,8 +116,10 @@ async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int |
             done = await _publish(peer, old, contents)
             return api.Asked(done.id, done.messages), deadline_ms
         new_version = replace(new_version, deadline_ms=deadline_ms or new_version.deadline_ms)
-        # In this order, no reader sees the question as withdrawn without its replacement. Answers
-        # carry over by the labels of slots, so the new version repeats them without corrections.
+        # Lichen 0.2.0 ignores ``replaces`` and shows both versions, so the old one is withdrawn,
+        # which marks it "Withdrawn" there. The withdrawal comes last, so that no reader sees it
+        # without the replacement. Answers carry over by the signed labels of slots, so the new
+        # version repeats these, without their corrected names.
         contents += [content.encode_poll(as_signed(new_version)), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
         new_version_id = done.messages[-2]
@@ -166,7 +173,8 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
             )
             raise ApiError("refused", problem)
         await _record_departure(peer, tally.circle.id, old.asker)
-        # ``saw`` takes over the present wording, so that the former asker cannot change it later.
+        # ``saw`` names the latest correction that the steward has, and readers show the new version
+        # in that wording. So a later correction by the former asker does not affect it.
         new_version = replace(old, replaces=old.key, saw=tally.correction_key)
         done = await _publish(peer, old, [content.encode_poll(as_signed(new_version))])
         return await _with_fallback(peer, replace(done, id=done.messages[-1]))
@@ -189,6 +197,7 @@ async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
     correction that later releases ignore. ``done.id`` is the new version. Returns ``done`` with the
     further message, if one was needed.
     """
+    # Wait until the new version is indexed, so that its tally has the answers that carry over.
     await folded(peer)
     tally = await asyncio.to_thread(queries.tally_of, peer, done.id)
     if tally is None or not tally.poll.kind.traits.has_slots:
@@ -290,6 +299,7 @@ def _new_deadline(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: fl
     _check(tally, own_id, DEADLINE)
     old_ms = tally.poll.deadline_ms or 0
     new_ms = with_deadline(tally.poll, request.until, _zone_for(request), now).deadline_ms or 0
+    # Readers ignore a change that would make the deadline earlier.
     if new_ms < old_ms:
         raise ApiError("usage", N_("The new deadline must be later than the old one."))
     return new_ms if new_ms > old_ms else None
@@ -321,6 +331,8 @@ def _replacement(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: flo
     ):
         return None
     deadline_ms = _slots_deadline(old, new, now) if is_sign_up else _dates_deadline(tally, new, now)
+    # Readers accept a replacement only with the same zone. It needs no ``saw``, since the asker's
+    # own replacement inherits the corrections.
     return replace(new, replaces=old.key, saw=None, zone=old.zone, deadline_ms=deadline_ms)
 
 
@@ -341,9 +353,9 @@ def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
 def _dates_deadline(tally: Tally, new: Poll, now: float) -> int | None:
     """Return the deadline of a date poll's new version.
 
-    It is the old one, or a later one that a dropped date had cut short. An added date could not
-    be answered or decided in time if that deadline has passed, or comes after the date. Only then
-    does the default apply.
+    That is the old deadline, or a later one that a dropped date had cut short. The default deadline
+    applies instead if a date is added that could not be answered or decided in time: because that
+    deadline has passed, or comes after the added date.
     """
     old = tally.poll
     if old.deadline_ms is None:
@@ -373,8 +385,10 @@ def _uncut_deadlines(tally: Tally, new: Poll) -> Iterator[int]:
         asked_ms = believable_ms(version.statement.claimed_ms, version.statement.received_ms)
         if version.asker != new.asker or version.deadline_ms is None:
             continue
-        # A default deadline is worked out again for the new dates. A chosen one returns if it is
-        # not after the new first date, or if its version had a date that early too.
+        # A default deadline is worked out again for the new dates. A typed one may have given way
+        # to the default when an early date was added. It returns if it is not after the new first
+        # date. It also returns if it was after the first date of its own version, and the new first
+        # date is no earlier, since the asker has accepted that before.
         if version.deadline_ms == default_deadline(version, zone, asked_ms):
             yield default_deadline(new, zone, asked_ms)
         elif version.deadline_ms <= first_ms or min(version.numbers) <= first_ms:
@@ -401,7 +415,11 @@ def _why_ended(tally: Tally) -> Phrase | None:
 
 
 def _why_fixed(poll: Poll, what: str) -> Phrase | None:
-    """Return why nobody can make the change ``what`` to a poll of this sort, or None."""
+    """Return why nobody can make the change ``what`` to a poll of this sort, or None.
+
+    A copy gets its corrections and its withdrawal from the wider circle, through ``relay.py``. The
+    options of a proposal, a choice or a pledge are fixed: readers accept no version with others.
+    """
     if poll.origin is not None:
         return N_("This question comes from a wider circle, which adds up the totals and decides.")
     if what in (DEADLINE, DATES) and poll.counts_people:

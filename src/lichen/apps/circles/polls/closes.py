@@ -57,6 +57,8 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
         tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
         if tally.state != OPEN:
             return api.Done(tally.poll.key, [])
+        # Even ``anyway`` must not give a second verdict to a question that was asked in two
+        # circles: an old one, and the new one with which its deputy carries on.
         await asyncio.to_thread(moves.check_close, peer, tally)
         if not request.anyway:
             await _check_doubts(peer, tally, request)
@@ -74,8 +76,9 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
 async def _check_doubts(peer: Peer, tally: Tally, request: api.ClosePoll) -> None:
     """Raise ApiError with all that the owner should know before closing a poll by hand.
 
-    Missing answers and remarks refuse by themselves only if the request asks for that, so that they
-    stop no script. Once there is any other doubt, the error names them too.
+    Missing answers refuse by themselves only with ``await_absent``, and remarks only with
+    ``strict``. The command sets these only for a person at a terminal, so that they stop no script.
+    Once there is any other doubt, the error names them too.
     """
     doubts = cautions(peer, tally, now_ms())
     if doubts or request.await_absent:
@@ -93,6 +96,7 @@ def check_closer(tally: Tally, own_id: FeedId, now: float) -> None:
     poll = tally.poll
     if poll.kind.traits.closer is None:
         raise ApiError("usage", N_("A sign-up or a task is never closed."))
+    # The poll names a circle that is not stored here, so its voters are unknown.
     if poll.circle is not None and tally.circle is None:
         raise ApiError("refused", CANNOT_ANSWER["no-circle"])
     if tally.withdrawal is not None:
@@ -106,6 +110,8 @@ def check_closer(tally: Tally, own_id: FeedId, now: float) -> None:
         raise ApiError("refused", N_("Only the person who asked can do this."))
     if poll.origin is not None and not queries.is_overdue(poll, now):
         raise ApiError("refused", N_("A question that was passed down is never closed early."))
+    # The list has to fit into one message. The limit is also the most members that a circle can
+    # have.
     if len(tally.count.answers) > COUNTED_MAX:
         raise ApiError(
             "limit",
@@ -138,6 +144,8 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         notes.append(Note("closer-blocks", blocked))
     if unheard.people:
         notes.append(unheard)
+    # The two cautions about a new circle spare a copy, whose close gives no verdict that could
+    # conflict with one there.
     if tally.circle and tally.circle.deputy in unheard.people and poll.origin is None:
         notes.append(Note("deputy-unheard"))
     if delegates := seats.unreported(peer, tally, now):
@@ -190,6 +198,7 @@ def with_remarks(peer: Peer, tally: Tally, doubts: list[Note]) -> list[Note]:
     blockers = withholding(peer, queries.electors(tally))
     not_kept = moves.not_answered_again(peer, tally)
     remarks = Note("blocks-closer", blockers), Note("not-kept", not_kept)
+    # ``absences.missing`` may have given the same "not-kept" note already.
     return doubts + [remark for remark in remarks if remark.people and remark not in doubts]
 
 
@@ -231,6 +240,8 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
             return await _write_result(peer, tally, body)
         if poll.asker != peer.id:
             raise ApiError("refused", N_("Only the person who asked can do this."))
+        # A sign-up or a task has no closer and is never closed, so it can get an outcome at any
+        # time.
         if poll.kind.traits.closer and queries.is_open(tally, now_ms()):
             raise ApiError("refused", N_("This question is not closed yet."))
         if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
@@ -266,10 +277,12 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
         totals = parent.outcome.totals
     outcome = content.encode_outcome(copy.poll, parent.verdict.choices, body)
     result: Content = {"close": close_id, "verdict": parent.verdict.name, "totals": [*totals]}
+    # This is the option with which the asker has settled a tie.
     if parent.settled is not None:
         result["settled"] = parent.settled
-    # While the parent is ``REPORTED``, some messages of its count are not here, so a missing report
-    # of this copy's totals proves nothing.
+    # ``counted: false`` tells the members that the wider circle decided without their totals. While
+    # the parent is ``REPORTED``, some messages of its count are not here, so a missing report
+    # proves nothing.
     if parent.state != rules.REPORTED and seats.is_missing_in(parent, copy):
         result["counted"] = False
     return await publish_about(peer, copy.poll, outcome | {"result": result})

@@ -26,6 +26,10 @@ def is_confirmed(peer: Peer, tally: Tally) -> bool:
     """Return whether a phone, another computer or a voter's message from one is past the deadline.
 
     Call it in the event loop.
+
+    A voter's message helps only if it is dated after the deadline by its author's clock. One such
+    sign is enough, and it may come from a stranger: this guards against a wrong clock, not against
+    a lie.
     """
     # Outside circles and conversations there is no list of voters, so those who answered stand in.
     voters = queries.electors(tally) or [answer.author for answer in tally.count.answers]
@@ -38,7 +42,9 @@ def is_confirmed(peer: Peer, tally: Tally) -> bool:
 def is_contradicted(peer: Peer, tally: Tally) -> bool:
     """Return whether other clocks are known, and all are well before the deadline.
 
-    This stops even a close by hand, unless that says ``anyway``. Call it in the event loop.
+    This stops even a close by hand, unless that says ``anyway``. Without any other clock the result
+    is False, so a computer on its own can still close by hand, although not automatically. Call it
+    in the event loop.
     """
     clocks_ms = _clocks_ms(peer)
     if not clocks_ms or is_confirmed(peer, tally):
@@ -51,6 +57,8 @@ def check_ahead(peer: Peer, poll: Poll) -> None:
 
     If the own clock is behind, such a poll would close as soon as that is corrected.
     """
+    # Unlike a reading, an estimate advances: it is the time that a recently seen phone should show
+    # now. The earliest is taken, so that one phone whose clock is ahead cannot refuse a poll.
     estimates_s = peer.replication.phone_estimates()
     if estimates_s and queries.is_overdue(poll, 1000 * min(estimates_s) - TOLERANCE_MS):
         problem = N_("By the clocks of the phones, this deadline has already passed.")
@@ -60,7 +68,8 @@ def check_ahead(peer: Peer, poll: Poll) -> None:
 def arrived_early(tally: Tally) -> bool:
     """Return whether a close was received well before the deadline, whatever time it claims.
 
-    Its claimed time may be false, so readers are shown a note.
+    A closer could end a poll early, and hide that with a false date. The time of receipt is by this
+    peer's own clock, so it reveals that. Readers are shown a note, and the close still counts.
     """
     if tally.close is None:
         return False

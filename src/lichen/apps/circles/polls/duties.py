@@ -14,6 +14,11 @@ Besides closing, the duties concern circles of circles. A wider circle's poll (t
   Corrections and a withdrawal come down in the same way (``relay.py``).
 - A person may count in only one of these polls. So a closer confirms each withdrawn answer with a
   ``poll-omit``, the promise not to count it. Its author can then answer elsewhere.
+
+The *owner* is the person whose peer this is. A *close* ends a poll and lists its counted answers,
+and the *closer* is who may write it. A closed poll is ``REPORTED`` while some messages to check its
+close are missing here, and ``CHECKED`` once the totals are found right. A *pledge* is a promise to
+act if enough others do; its options are rising totals, also called steps.
 """
 
 from collections.abc import Iterator
@@ -59,7 +64,9 @@ def steps(peer: Peer, now_ms: float, running: set[FeedId]) -> Iterator[Step]:
 def _grace_ms(tally: Tally, running: set[FeedId]) -> float:
     """Return how long answers may be on their way: not at all if all voters run on this computer.
 
-    A poll in a circle with seats, and a copy, always get the whole time.
+    That happens on a host, which runs the peers of other members and has their answers at once. A
+    poll in a circle with seats, and a copy, always get the whole time. So does a poll without
+    ``electors``, which anybody who can read it may answer.
     """
     electors = queries.electors(tally)
     is_nested = tally.poll.origin or (tally.circle and tally.circle.seats)
@@ -88,6 +95,7 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     if parent is None or parent.circle is None or copy.circle is None:
         return
     copy_id = copy.poll.key
+    # That is the copy's steward if they are a delegate, and otherwise each of the seat's delegates.
     is_spokesperson = seats.speaks_for(peer.id, copy.circle, parent.circle)
     must_report = is_spokesperson and not copies.has_reported(parent, peer.id, copy.circle.id)
     duty = _duty_about(N_("Pass on the result of a question"), copy)
@@ -100,7 +108,10 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
         if relays and (copy.verdict is None or parent.settled not in (None, copy.settled)):
             request = api.WriteOutcome(copy_id, _own_outcome_text(copy, peer.id))
             write = partial(closes.write_outcome, peer, request)
+            # The name has the option that settles a tie, so that settling it, or settling it anew,
+            # is passed on as well.
             yield Step(f"result {copy_id} {parent.settled}", duty, write)
+    # Only checked totals go up, and only while the parent can still count them.
     elif copy.state == CHECKED and parent.state == OPEN and must_report and not parent.withdrawal:
         yield Step(f"report {copy_id}", duty, partial(_report, peer, copy, parent.poll.key))
 
@@ -113,8 +124,9 @@ def _own_outcome_text(copy: Tally, own_id: str) -> str:
 async def close_if_sure(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     """Close a poll, unless there is a reason to wait. Then return None, and publish nothing.
 
-    The owner can still close it by hand. For a pledge at its highest step, the only reason is that
-    the owner's block keeps a member's answers out.
+    The owner can still close it by hand. A pledge at its highest step can get no better result, so
+    the only reason is then that the owner's block keeps a member's answers out, and with them any
+    withdrawal.
     """
     tally = await queries.open_tally(peer, tally.poll.key)  # an earlier step may have changed it
     doubts = {note.code for note in closes.reasons_to_wait(peer, tally, now_ms)}
@@ -122,6 +134,8 @@ async def close_if_sure(peer: Peer, tally: Tally, now_ms: float) -> api.Done | N
         doubts.add("unheard")  # anybody may have answered, and no peer is connected to tell
     is_at_top = pledges.is_at_top(tally.poll, tally.count)
     if not doubts or (is_at_top and "closer-blocks" not in doubts):
+        # The doubts are weighed above. Without ``anyway``, a pledge at its highest step would be
+        # refused before its deadline.
         return await closes.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
 
@@ -129,6 +143,8 @@ async def close_if_sure(peer: Peer, tally: Tally, now_ms: float) -> api.Done | N
 async def _omit(peer: Peer, poll_id: MsgId) -> api.Done | None:
     """Publish a ``poll-omit`` for those who have withdrawn or left; None if none is due."""
     async with peer.circles.lock:
+        # Read again under the lock: the poll may have been closed, or got another closer, since the
+        # step was found.
         tally = await queries.open_tally(peer, poll_id)
         answers = [*copies.to_omit(tally).items()][:OMITTED_MAX]
         if tally.state != OPEN or tally.closer != peer.id or not answers:

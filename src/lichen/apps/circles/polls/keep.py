@@ -7,10 +7,14 @@ over: the owner *keeps* it by signing it again. Home lists what ``repeats`` find
 answers" calls ``keep_answers``.
 
 What is left to repeat follows from the messages, so a call can be repeated. As for a typed answer,
-``seats.refusal_of`` applies, except that a slot can be kept after the deadline.
+``seats.refusal_of`` applies, so that keeping cannot cast a vote that the owner could not cast by
+hand. The exception is that a slot can be kept after the deadline.
 
 A sign-up has *slots* to take, which in a rota (``poll.starts``) are shifts. A person can also take
 them for *guests*, each with an answer of its own; the guest "" is the person themselves.
+
+The *minutes* are the steward's record of members. An *original* is the old circle's poll that a new
+one asks again. A *task* is a job on the circle's board, and a *claim* is the answer "I'll do it".
 """
 
 import asyncio
@@ -60,6 +64,9 @@ async def keep_slots(peer: Peer, tally: Tally, slots: set[int], now_ms: float) -
     """Repeat the owner's earlier answer to a sign-up, if that would add one of ``slots``.
 
     Returns the ids of the published messages. The caller holds ``peer.circles.lock``.
+
+    ``slots.py`` calls this before it gives up slots. A slot that was never had under the present
+    key or in the new circle would otherwise go on being offered for keeping.
     """
     pending = await asyncio.to_thread(repeats, peer, tally.circle, now_ms) if tally.circle else []
     for repeat in pending:
@@ -85,6 +92,8 @@ def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tall
 
     Each comes as the sign-up, the slot's index, and the answer for it that arrived last. A slot
     that the owner has had again since is left out.
+
+    Activity tells the owner of these, since they would otherwise vanish from Home without a word.
     """
     if not circle.continues:
         return
@@ -159,6 +168,8 @@ def _earlier_polls(
     """
     tallies: list[Tally] = []
     for old in reversed(continued):
+        # ``in_circle`` leaves out polls that have been finished for about a month. ``similar_in``
+        # finds the likely originals among these too.
         polls = queries.similar_in(peer, old, new) + queries.in_circle(peer, old, now_ms)
         tallies += sorted(polls, key=lambda tally: tally.poll.statement.received_no)
     return tallies
@@ -168,7 +179,8 @@ def _takes_answers(peer: Peer, tally: Tally, now_ms: float) -> bool:
     """Return whether the owner can still repeat an answer to a poll.
 
     A slot is held beyond a sign-up's deadline. So a shift can be kept until it begins
-    (``_slot_repeats`` checks that), and a slot without a date for ``STALE_MS`` after the deadline.
+    (``_slot_repeats`` checks that), and a slot without a date for ``STALE_MS``, about a month,
+    after the deadline.
     """
     poll = tally.poll
     refusal = seats.refusal_of(peer, tally, now_ms)
@@ -186,6 +198,8 @@ def _is_asked_again(old: Tally, new: Tally) -> bool:
     def subject(tally: Tally) -> object:
         return tally.poll.kind, tally.poll.unit, tally.poll.origin
 
+    # Answers to a poll that was closed or withdrawn are done with: asking it anew is another
+    # question.
     if old.state != OPEN or old.withdrawal or subject(old) != subject(new):
         return False
     return (new.poll.title, new.poll.body) == (old.title, old.body)
@@ -216,7 +230,11 @@ def _last_answers(
 
 
 def _still_held(answer: SignedAnswer, tally: Tally) -> SignedAnswer:
-    """Return an answer without the slots that others have taken since it stopped counting."""
+    """Return an answer without the slots that others have taken since it stopped counting.
+
+    The answer of a replaced key does not count, so its slots show as free. One that still counts
+    fills its own places, which is why it is not checked against the free ones.
+    """
     is_counted = any(counted.statement == answer.statement for counted in tally.count.answers)
     if not tally.poll.kind.traits.has_slots or answer.vote is None or is_counted:
         return answer
@@ -257,7 +275,10 @@ def _shared_options(old: Poll, new: Poll) -> dict[int, int]:
 
 
 def _option_identities(poll: Poll) -> list[Hashable]:
-    """Return what identifies each option of a poll."""
+    """Return what identifies each option of a poll: its times if it is a date, else its text.
+
+    Positions will not do, since a poll that is asked again drops the dates that have passed.
+    """
     if poll.kind.traits.has_dates:
         return [(start, poll.end_of(index)) for index, start in enumerate(poll.times)]
     return [*poll.options]

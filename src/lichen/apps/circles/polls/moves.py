@@ -16,6 +16,11 @@ Those who follow a deputy stay members of the old circle, where pledges and task
 
 The *owner* is the person whose peer this is. Pages, lists and closing use this module, but no count
 does. See "Continuations" in docs/reference/circle-rules.md.
+
+A *close* ends a poll and gives its *verdict*; the *closer* may write it. The *minutes* are the
+steward's record of members. A *pledge* (``has_steps``) is a promise to act if enough others do, a
+*task* (``is_on_board``) is a job on the circle's board, and a *sign-up* (``has_slots``) has slots
+to take, also for *guests*, who have no peer.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -89,7 +94,10 @@ def shown_in(peer: Peer, tally: Tally) -> MsgId | None:
 
 
 def is_answered_again(peer: Peer, tally: Tally) -> bool:
-    """Return whether the owner has answered the repetition of a poll, or one of that in turn."""
+    """Return whether the owner has answered the repetition of a poll, or one of that in turn.
+
+    The overview then leaves out the old poll, so that one promise is not listed twice.
+    """
     repetition_id = queries.asked_again(peer, tally)
     repetition = queries.tally_of(peer, repetition_id) if repetition_id else None
     if repetition is None:
@@ -99,7 +107,11 @@ def is_answered_again(peer: Peer, tally: Tally) -> bool:
 
 
 def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
-    """Return the open polls that the continuation ``new`` should ask again, and has not."""
+    """Return the open polls that the continuation ``new`` should ask again, and has not.
+
+    The deputy's peer asks most of them again when it continues the circle, and the circle's page
+    lists what remains.
+    """
     if peer.circles.community(new).before(new):
         return [tally for tally in _still_open(peer, new, now_ms) if not _stays(tally)]
     # An ordinary member's continuation makes no street with the old circle, and so does not show
@@ -127,13 +139,19 @@ def original_of_new_poll(peer: Peer, poll: Poll, circle: Circle, now_ms: float) 
     """Return the id of the open original that ``poll``, about to be asked, would repeat.
 
     None if no earlier circle has an open poll like it. Of several, the closest is taken.
+
+    The new poll names this id, that of the original's first version, in its field ``repeats``.
     """
     alike = [tally for tally in _still_open(peer, circle, now_ms) if repeats.is_alike(tally, poll)]
     return min(alike, key=lambda tally: repeats.distance(tally, poll)).first_key if alike else None
 
 
 def check_close(peer: Peer, tally: Tally) -> None:
-    """Raise ApiError if a close could give one question a second verdict."""
+    """Raise ApiError if a close could give one question a second verdict.
+
+    That is so if its circle was undone, if it has a repetition, which decides instead, or if its
+    original or a former deputy's repetition has a verdict already.
+    """
     check_not_undone(peer, tally.circle)
     # The close of a copy gives only totals, and no verdict.
     if tally.circle is None or tally.poll.origin is not None:
@@ -195,7 +213,11 @@ def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
 
 
 def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
-    """Return who could answer a poll's original, and has yet to join the continuation."""
+    """Return who could answer a poll's original, and has yet to join the continuation.
+
+    They cannot answer the repetition yet. ``absences.py`` and ``notes.py`` look for what keeps them
+    away.
+    """
     community = _community_after_a_move(peer, tally)
     if community is None:
         return []
@@ -306,7 +328,11 @@ def keeps_shifts(peer: Peer, tally: Tally, circle: Circle | None) -> bool:
 
 
 def kept_deadline_ms(tally: Tally, circle: Circle | None, now_ms: float) -> int:
-    """Return the deadline that an open poll takes along to another circle, or else 0."""
+    """Return the deadline that an open poll takes along to another circle, or else 0.
+
+    The caller uses it if it is later than the default, so that moving does not shorten the time to
+    answer.
+    """
     is_moved = circle is not None and circle.id != tally.poll.circle
     return (tally.poll.deadline_ms or 0) if is_moved and queries.is_open(tally, now_ms) else 0
 
@@ -378,8 +404,9 @@ def _still_open(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
 def _stays(tally: Tally) -> bool:
     """Return whether a poll goes on in the old circle, instead of being asked again.
 
-    Copies and tasks stay. So does a pledge, unless it has no closer, or its closer is the old
-    steward.
+    Copies and tasks stay. So does a pledge, which its asker closes, unless it has no closer because
+    the asker has left, or the asker is the old steward. It would then wait for the steward whose
+    place the deputy has taken, so it is among the polls that are ``left_behind``.
     """
     poll = tally.poll
     if poll.origin is not None or poll.kind.traits.is_on_board:

@@ -11,6 +11,10 @@ A poll ends with a *close*, which lists the counted answers and gives the *verdi
 do: it is *reached* while enough have pledged for its highest step, and *met* once the verdict says
 that there were enough for some step. A *task* is on the circle's board, and a *claim* to it lapses
 unless it is renewed.
+
+``tally.count`` has the answers that count, and ``tally.latest`` everybody's latest, however late.
+The *electors* are the members who may answer. ``since`` dates an event by the arrival of its
+message.
 """
 
 from collections.abc import Iterator
@@ -48,7 +52,9 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         yield from change_news(tally, own_id)
     if tally.withdrawal is not None:
         return
-    # A new version is told as a change, above. A public poll outside circles asks nobody by name.
+    # A new version is told as a change, above. A public poll outside circles, which has no
+    # ``readers``, asks nobody by name. Nor is a poll announced that arrived only after its
+    # deadline.
     is_new = tally.state == rules.OPEN and tally.predecessor is None
     is_for_owner = poll.asker != own_id and not _is_left_over(tally, own_id)
     if is_new and is_for_owner and (poll.circle or opening.readers):
@@ -63,6 +69,8 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
             yield News(f"lapses {lapses_ms}", opening, sentence, lapses_ms - REMINDER_MS)
         return
     duty = queries.duty_of(peer, tally, now_ms)
+    # The duty to answer also returns when dates are added, but the reminder says "you have not
+    # answered".
     is_unanswered = duty == queries.ANSWER and not _has_answered(tally, own_id)
     # A poll that arrived within its last day gets no reminder besides the news that it was asked.
     if is_unanswered and deadline_ms and opening.received_ms < deadline_ms - REMINDER_MS:
@@ -82,7 +90,10 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
 
 
 def _is_left_over(tally: Tally, own_id: FeedId) -> bool:
-    """Return whether a poll was asked before the owner came, by somebody who has left."""
+    """Return whether a poll was asked before the owner came, by somebody who has left.
+
+    Such a poll is not announced to the newcomer as "{name} asks".
+    """
     poll = tally.poll
     if not has_left(poll.asker, tally.circle):
         return False
@@ -99,6 +110,7 @@ def _shortfall_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     if own_id == tally.poll.asker or any(
         answer.author == own_id for answer in queries.acting_answers(tally)
     ):
+        # One leave can make several pledges fall short, so the key names the poll.
         yield since(f"short {tally.poll.key}", cause, N_("A pledge that was met has fallen short"))
 
 
@@ -127,6 +139,7 @@ def _reached_news(peer: Peer, tally: Tally) -> Iterator[News]:
     """Yield that enough have pledged, for those who are in the pledge, until it has a verdict."""
     if not provisional.is_reached(peer, tally):
         return
+    # These are the people who would act at the highest step, which is the last option.
     pledgers = rules.pledgers(tally.latest.answers, len(tally.poll.options) - 1)
     is_in_it = any(answer.author == peer.id for answer in pledgers)
     top = provisional.deciding_poll(peer, tally)
@@ -143,6 +156,8 @@ def _result_news(tally: Tally, own_id: str) -> Iterator[News]:
     close = tally.close.statement if tally.close else None
     outcome = tally.outcome.statement if tally.outcome else None
     decision = outcome if tally.poll.origin else close
+    # Only the first case that applies is told. The first three are told even to the author of the
+    # decision, whose peer may have published it by itself.
     if tally.verdict is not None and decision is not None:
         if any(answer.author == own_id for answer in queries.acting_answers(tally)):
             yield since("met", decision, N_("A pledge is met, and you are in it"))
@@ -195,6 +210,7 @@ def _overfull(tally: Tally, own_id: str) -> Iterator[News]:
         ]
         if any(statement.author == own_id for statement in takers):
             sentence = N_("More people than needed signed up for the same as you")
+            # The answer that arrived last is the cause, so each further taker makes a new item.
             newest = max(takers, key=lambda statement: statement.received_no)
             yield since(f"overfull {slot}", newest, sentence)
 

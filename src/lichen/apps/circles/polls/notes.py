@@ -99,7 +99,10 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         if missing := [feed for note in helped for feed in note.people]:
             yield Note("answers-missing", missing)
     if tally.state == REPORTED and close is not None:
+        # A mark is the short id of an answer that the close lists, so this counts the listed
+        # answers that are missing here.
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
+    # The close is invalid, and the problem, such as "wrong-totals", is the code.
     if tally.problem:
         yield Note(tally.problem, closer)
     # A pledge at its highest step is meant to close before its deadline.
@@ -109,10 +112,14 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
             yield Note("early", closer)
         elif deadlines.arrived_early(tally):  # its date may be false
             yield Note("arrived-early", closer)
+    # The circle's rules at the time of asking would give another verdict.
     if proposals.is_decided_by_change(tally):
         yield Note("rule-changed")
+    # So would counting those who left after the deadline, or have a new key.
     if dropouts.is_decided_by_departure(tally):
         yield Note("members-changed")
+    # People can take the last place of a slot while their peers are apart, and the count turns
+    # nobody away.
     if poll.kind.traits.has_slots:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
@@ -128,7 +135,8 @@ def _stranded_notes(peer: Peer, tally: Tally) -> list[Note]:
     circle = tally.circle
     if circle is None or not tally.is_stranded:
         return []
-    # To the others, the steward of a circle that the deputy has continued is out of office.
+    # To the others, the steward of a circle that the deputy has continued as a new one is out of
+    # office. A steward who has left the circle's private group cannot write to it.
     is_in_office = circle.steward == peer.id or not peer.circles.is_continued(circle)
     if is_in_office and can_write(peer, circle, circle.steward):
         return [Note("asker-left", [circle.steward])]
@@ -162,7 +170,9 @@ def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:
 def _companion_notes(tally: Tally, own_id: FeedId) -> Iterator[Note]:
     """Yield a note if the owner's pledge holds only with somebody who cannot answer.
 
-    If that companion has a new key, the owner can renew the pledge.
+    A *companion* is a person whom a pledge names as having to take part too. They must answer as
+    themselves, so a former member or a delegate who answers for a seat will not do. If the
+    companion has a new key, the owner can renew the pledge.
     """
     own_answer = queries.own_answer(tally, own_id)
     if own_answer and own_answer.vote and tally.circle and tally.state == OPEN:
@@ -181,6 +191,13 @@ def _uncounted_notes(tally: Tally) -> Iterator[Note]:
     """Yield notes on late, withdrawn and dropped answers, and whether they change the verdict.
 
     A *dropped* answer was in time, but its author left or was removed or replaced before the close.
+
+        withdrawn           these people are counted, but have withdrawn since
+        counted-former      they are counted, but have left the circle since
+        counted-replaced    their pledge is counted under a key that has been replaced since
+        broken              a met pledge has fallen short
+        not-counted         the latest answers of this many people are not what was counted
+        would-change        the same, and they would give another verdict
     """
     dropped = dropouts.dropped_answers(tally)
     # ``latest`` is the same object as ``count`` while the poll is open and no answer is late.
@@ -225,9 +242,13 @@ def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
     close = copy.close
     if poll.origin is None:
         return
+    # Totals can give answers away, as when all agree. So people learn who will see them while they
+    # can still answer.
     if copy.state == OPEN and copy.withdrawal is None:
         yield Note("totals-private" if poll.statement.readers else "totals-public")
     if close is not None:
+        # ``read_beside`` reads the messages that name the close, which are the reports of its
+        # totals.
         for statement in read_beside(peer, copy, close.statement.key, _latest_reports):
             report = parse_report(poll, statement.content.get("report"))
             # Anybody can name the close, but only a member's report is worth a warning.

@@ -8,6 +8,9 @@ A *pledge* is a promise to act if enough others do, and its options are rising t
 It is *reached* while it has enough for its highest step. A *copy*, which a wider circle has passed
 down, has no result of its own: it is reached if the top poll is stored here, has the copy's totals,
 and has enough. A *continuation* is a new circle that carries on an old one.
+
+``tally.count`` has the timely answers, which a close would list, and ``count.verdict`` is what
+these give. ``tally.latest`` has everybody's latest answer, however late.
 """
 
 from lichen.apps.circles import copies, pledges, queries, rules
@@ -29,6 +32,7 @@ def is_reached(peer: Peer, tally: Tally) -> bool:
     standing = [answer for answer in top.latest.answers if answer.author not in gone]
     if not pledges.is_at_top(top.poll, rules.count_of(top.poll, top.electorate, standing)):
         return False
+    # A copy and its top poll can each be withdrawn or superseded, so both are checked.
     return _still_holds(peer, tally) and (top is tally or _still_holds(peer, top))
 
 
@@ -65,9 +69,10 @@ def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
 def _still_holds(peer: Peer, tally: Tally) -> bool:
     """Return whether a poll can still be decided.
 
-    It cannot if it is withdrawn, was asked by an outsider, or belongs to a continuation that was
-    undone. Nor can it if it was asked again in a continuation, or repeats a poll that has a
-    verdict.
+    It cannot if it is withdrawn, was asked by somebody who never was a member of its circle, or
+    belongs to a continuation that was *undone* by removing its founder for good. Nor can it if it
+    was asked again in a continuation, or repeats a poll that has a verdict, since a question must
+    get only one.
     """
     if tally.withdrawal is not None or not queries.is_valid(peer, tally):
         return False

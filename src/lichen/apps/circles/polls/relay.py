@@ -3,6 +3,10 @@
 A wider circle's poll, the *parent*, is passed down as a *copy* to each circle with a seat in it.
 The members of that circle need not be able to read the wider one, so their steward's peer repeats
 the changes on the copy. ``duties.py`` calls ``due`` to find one, and then ``publish``.
+
+The *owner* is the person whose peer this is. A *delegate* holds a circle's seat in the wider one,
+and so can read the parent. A *correction* changes the title or the description. Deadlines and
+options are not relayed, since a poll that is passed down cannot change them.
 """
 
 import asyncio
@@ -23,6 +27,7 @@ def due(peer: Peer, copy: Tally) -> tuple[MsgId, Content] | None:
     parent = _parent_to_relay(peer, copy)
     if parent is None:
         return None
+    # A withdrawal ends the poll, so a correction that is still pending does not matter.
     if parent.withdrawal is not None:
         return parent.withdrawal.key, content.encode_withdrawal(copy.poll)
     correction = parent.correction
@@ -44,6 +49,8 @@ async def publish(peer: Peer, copy_id: MsgId) -> api.Done | None:
     """Publish the change that is due for a copy; None if none is due any more."""
     async with peer.circles.lock:
         copy = await queries.open_tally(peer, copy_id)
+        # Ask again under the lock, since the copy or its parent may have changed after the step was
+        # found.
         change = await asyncio.to_thread(due, peer, copy)
         if change is None:
             return None
@@ -54,9 +61,10 @@ async def publish(peer: Peer, copy_id: MsgId) -> api.Done | None:
 def _parent_to_relay(peer: Peer, copy: Tally) -> Tally | None:
     """Return the parent of an undecided copy, if the owner is to pass its changes on.
 
-    That is the steward of the copy's circle. A former steward who is a delegate does so too while
-    the new one is none, and so may be unable to read the wider circle. Readers accept these changes
-    only from present and former stewards.
+    That is the task of the steward of the copy's circle, the *child*. A former steward who is still
+    a delegate does it too as long as the new steward is no delegate, and so may be unable to read
+    the wider circle. Other delegates do not, because readers accept these changes only from present
+    and former stewards. Somebody who has left the child relays nothing.
     """
     own_id = peer.id
     child = copy.circle

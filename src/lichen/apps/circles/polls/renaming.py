@@ -3,6 +3,9 @@
 A slot's *label* is its whole text. In a rota, the label of a shift is a *name* and a date, and many
 shifts can share the name. Answers pass from one version of a sign-up to the next by the labels as
 they were signed. So a correction leaves the signed label alone, and only says which name to show.
+
+A *rota* is a sign-up whose slots are shifts; in any other, the label is just the name. A *version*
+is a poll that replaces the sign-up to add or drop slots. ``poll.options`` has the labels as shown.
 """
 
 from collections.abc import Mapping
@@ -33,6 +36,8 @@ def parse_names(poll: Poll, typed: Mapping[str, str], now_ms: float) -> slot_nam
         new_names |= dict.fromkeys(slots or parse_choices(poll, [selector], now_ms), name)
     signed = slot_names.signed_labels(poll)
     names = {signed[slot]: name for slot, name in new_names.items() if name != old_names[slot]}
+    # People also choose a slot by typing its text, so no two may read alike, even in another
+    # spelling. Shifts can share a name, as their dates differ.
     labels = slot_names.labels_with(poll, names)
     if names and len({match_key(parse_line(label)) for label in labels}) < len(labels):
         raise ApiError("usage", N_("Two options are the same."))
@@ -42,9 +47,12 @@ def parse_names(poll: Poll, typed: Mapping[str, str], now_ms: float) -> slot_nam
 def check_added(tally: Tally, renamed: Poll, new: Poll) -> None:
     """Raise ApiError if an added slot would be signed like a renamed one, and get its people.
 
-    ``renamed`` is the poll with its corrected names, and ``new`` the next version, with the added
-    slots.
+    If "Cake" was corrected to "Salad", that slot is still signed as "Cake". Answers to it could
+    then pass to a new slot "Cake". ``renamed`` is the poll with its corrected names, and ``new``
+    the next version, with the added slots.
     """
+    # The corrected names are stored by signed label, and may include a slot that was dropped since.
+    # A new slot with that label would be shown under the correction.
     used_labels = {*slot_names.signed_labels(renamed), *(tally.correction or tally.poll.text).names}
     for label, name in zip(new.options, slot_names.names_of(new), strict=True):
         if label in used_labels and label not in renamed.options:

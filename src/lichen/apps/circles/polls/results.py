@@ -9,6 +9,10 @@ time, but its author left the circle or was removed or replaced before the close
 (``poll.starts``) is a sign-up for shifts. A *pledge* (``has_steps``) is a promise to act if enough
 others do. A *copy* was passed down by a wider circle (it has an ``origin``), to which a delegate
 *reports* its totals for the circle's *seat*.
+
+A *close* ends a poll. The poll is ``REPORTED`` while some messages to check its close are missing
+here. A *correction* rewords a poll, and a *version* replaces it with other options or another
+asker.
 """
 
 from collections import Counter
@@ -62,6 +66,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     return api.PollSummary(
         id=poll.key,
         kind=poll.kind,
+        # In a proposal, a choice or a pledge this stays the original wording, which is what is
+        # decided. Pages show ``seen_correction`` in its place.
         title=tally.text.title,
         asker=poll.asker,
         asked_ms=shown_ms(poll.statement),
@@ -92,6 +98,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         state=tally.state,
         closer=tally.closer,
         verdict=tally.verdict,
+        # These two are what the answers give, with and without the late ones. Only ``verdict`` is a
+        # decision.
         outlook=tally.latest.verdict,
         so_far=tally.count.verdict,
         settled=tally.settled,
@@ -139,6 +147,8 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         passes_to=[circle_summary(peer, child)] if child else [],
         correction=correction_row(tally),
         earlier_texts=earlier_rows(tally),
+        # A poll can claim to replace any other, so only a valid claim is passed on. A poll that is
+        # asked again in a deputy's new circle counts as replaced too.
         replaces=poll.replaces if tally.predecessor else None,
         replaced_by=tally.replaced_by or queries.asked_again(peer, tally),
         can_change=changes.allowed(tally, peer.id),
@@ -183,7 +193,11 @@ def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
 
 
 def _takes_pledges(tally: Tally, now_ms: float) -> bool:
-    """Return whether a new pledge can still change the verdict of a poll."""
+    """Return whether a new pledge can still change the verdict of a poll.
+
+    A copy has no verdict of its own. After the deadline people can still join a pledge, but that
+    changes no verdict.
+    """
     poll = tally.poll
     is_deciding = poll.kind.traits.has_steps and poll.origin is None
     return is_deciding and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
@@ -223,7 +237,9 @@ def _answer_rows(peer: Peer, tally: Tally, dropped: list[SignedAnswer]) -> list[
     latest = [
         answer for person, answer in last_by_person.items() if answer.vote or person in superseded
     ]
+    # These are the people whom the owner blocks or mutes. Their votes show, but not their words.
     hidden = network_of(peer, peer.id).hidden
+    # A delegate's report is compared with the close of their circle's copy, if that is stored here.
     copies = queries.copies_of(peer, poll) if poll.counts_people else []
     answers = [*superseded.values(), *latest]
     answers.sort(key=lambda answer: shown_ms(answer.statement))
@@ -268,6 +284,8 @@ def _last_answers(
     voters = {answer.author for answer in (*tally.count.answers, *tally.latest.answers)}
     if tally.poll.starts and tally.circle:
         voters.intersection_update(tally.circle.members)
+    # A withdrawal is in neither count, so the members are added. So is the owner, who sees their
+    # own answer even if it does not count.
     voters |= {own_id, *queries.electors(tally)}
     last_by_person = {
         _person_of(answer): answer for answer in tally.messages.answers if answer.author in voters

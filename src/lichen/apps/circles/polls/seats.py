@@ -50,6 +50,9 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
 
     "seat-left" means that the owner would answer for a child in which they no longer are.
     "closed-before" means that the poll repeats one of the old circle that has a verdict.
+
+    A *street* is a circle together with its continuations. "asked-again" means that the poll is
+    decided in a continuation, and "undone" that it belongs to one that does not hold.
     """
     if tally.circle is None:
         return None
@@ -82,6 +85,7 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
     reported_ids = {
         child_id for feed, child_id in seats.items() if copies.has_reported(tally, feed, child_id)
     }
+    # These are the circles that are known to have a copy.
     asked_ids = {copy.poll.circle for copy in queries.copies_of(peer, tally.poll)}
     return copies.unseated_delegates(tally) + [
         feed
@@ -94,12 +98,15 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
 def _may_have_copy(peer: Peer, tally: Tally, child_id: MsgId, now_ms: float) -> bool:
     """Return whether a circle may have a copy that is not here, or may still get one."""
     child = peer.circles.get(child_id)
+    # A child that is not stored here, such as a private one, may have a copy that this peer cannot
+    # see.
     if child is None:
         return True
+    # One is public and the other private, so no copy can be made.
     if bool(child.group) != bool(tally.poll.statement.readers):
         return False
     # A feed arrives in order. So there is no copy if the steward's stored messages reach beyond the
-    # last moment for passing the poll down.
+    # last moment for passing the poll down. If the steward is the owner, they reach up to now.
     is_own = child.steward == peer.id
     known_to_ms = now_ms if is_own else last_written_ms(peer, child.steward)
     return not queries.is_overdue(tally.poll, known_to_ms + HEAD_START_MS)
@@ -115,7 +122,10 @@ def speaks_for(own_id: FeedId, child: Circle, parent: Circle) -> bool:
 
 
 def is_left_out(peer: Peer, copy: Tally) -> bool:
-    """Return whether a wider circle is known to have closed without the totals of a copy."""
+    """Return whether a wider circle is known to have closed without the totals of a copy.
+
+    A copy without answers gives False, since nothing of it was lost.
+    """
     if copy.poll.origin is None or not copy.count.answers:
         return False
     parent = queries.parent_poll(peer, copy)
@@ -135,7 +145,15 @@ def is_missing_in(parent: Tally, copy: Tally) -> bool:
 
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
-    """Yield notes about totals that cannot reach the wider circle, or did not."""
+    """Yield notes about totals that cannot reach the wider circle, or did not.
+
+    The codes mean:
+
+        seat-public    these delegates' circles are public, so this private poll cannot reach them
+        seat-lost      these delegates' circles lost their seats while the poll was open
+        left-out       the wider circle has closed without the totals of this copy
+        no-seat        the owner is this copy's steward but no delegate, and so cannot report it
+    """
     poll = tally.poll
     circle = tally.circle
     if circle is None or tally.withdrawal is not None:

@@ -2,6 +2,9 @@
 
 ``method_table`` finds each method's name by the type of its function's request. The two methods
 that read are here, and those that publish are in the modules beside this one.
+
+The *owner* is the person whose peer answers the call, and a *tally* is a poll with its answers and
+its state. Counting reads the database, so it runs in a thread, off the event loop.
 """
 
 import asyncio
@@ -19,9 +22,11 @@ from lichen.sdk import Peer, check_limit, method_table
 async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.PollSummary]:
     list_name = one_of(request.list, queries.LISTS)
     now_ms = actions.now_ms()
+    # The offset is checked like a limit, except that it may be 0.
     start = check_limit(request.offset, 2**31, 0)
     end = start + check_limit(request.limit, api.PAGE_MAX)
     circle = None if request.circle is None else await peer.circles.find(request.circle)
+    # Wait briefly until the index has the newest messages, such as a poll that was just asked.
     await folded(peer)
 
     def read() -> list[api.PollSummary]:
@@ -30,7 +35,8 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
         else:
             tallies = lists.in_circle(peer, circle, list_name, now_ms)
         page = lists.page(tallies, start, end)
-        # A request is a stranger's poll outside the owner's circles. It is listed, but marked.
+        # A request is a stranger's poll outside the owner's circles. It is listed, but marked. The
+        # list of one circle has none, since the caller has asked for that circle.
         wanted = page if circle else queries.filter_out_requests(peer, page)
         wanted_ids = {tally.poll.key for tally in wanted}
         summaries = (results.poll_summary(peer, tally, now_ms) for tally in page)
@@ -46,7 +52,8 @@ async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     if details.duty != queries.CLOSE:
         return details
-    # The owner has to close the poll, and so learns whose answers may be missing.
+    # The owner has to close the poll, and so learns whose answers may be lacking. ``missing`` could
+    # not answer, and the answers of ``unheard`` may be on their way; nobody is in both.
     # ``awaited_people`` must run in the event loop, so ``poll_details`` cannot fill that in.
     absence_notes = await asyncio.to_thread(absences.missing, peer, tally, now_ms)
     missing = [feed for note in absence_notes for feed in note.people]

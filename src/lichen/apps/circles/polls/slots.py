@@ -2,6 +2,9 @@
 
 Only the latest answer of a person, or of one of their guests, counts. So a slot is given up by a
 new answer that lists the remaining ones, or by a withdrawal if none remains.
+
+The *owner* is the person whose peer this is, and a *guest* is somebody without a peer for whom they
+sign up. A *shift* is a slot with a date.
 """
 
 from lichen.apps.circles import api, queries, rota
@@ -20,9 +23,11 @@ from lichen.words import N_
 
 
 async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
-    """Publish the owner's answer without some slots. This also works after the deadline.
+    """Publish the owner's answer without some slots.
 
-    A slot that the owner does not have is ignored. A shift that has begun is refused.
+    This also works after the deadline, so that others learn of the free place. A slot that the
+    owner does not have is ignored, so the request can be repeated. A shift that has begun is
+    refused, since readers would ignore the change.
     """
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
@@ -32,10 +37,12 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
             raise ApiError("usage", N_("This question is not a sign-up."))
         if not request.choices:
             raise ApiError("usage", N_("Choose one of the options."))
+        # If the slots have changed since the caller saw them, a number could mean another slot.
         check_numbering(tally, request.id, request.choices)
         chosen = {*parse_choices(poll, request.choices, now)}
-        # A slot that the owner had with an old key, or in an earlier circle, is offered under "Keep
-        # my answers" until they have had it here. So it is taken first, and then freed.
+        # A slot that the owner had with an old key, or in an earlier circle, does not count here.
+        # Home offers it under "Keep my answers" until they have had it here. So it is taken first,
+        # and then freed. The tally is read again to include that answer.
         kept_ids = [] if request.guest else await keep_slots(peer, tally, chosen, now)
         if kept_ids:
             tally = await queries.open_tally(peer, request.id)
@@ -47,6 +54,8 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
             return api.Done(poll.key, kept_ids)
         check_not_begun(poll, freed)
         vote = rota.vote_for(poll, held - freed, last_answer, now)
+        # ``saw`` names the wording that was answered. It stays, since giving up a slot does not
+        # answer a newer correction.
         new_answer = SignedAnswer(
             poll.statement,
             vote,

@@ -3,6 +3,9 @@
 A *card* is the form that shows a poll's options as buttons; ``pages/card.py`` reads it into a
 ``Tap``. A published answer always replaces the whole earlier one. So the tap is merged with the
 last answer of the *owner*, the person whose peer this is, and given to ``actions.answer``.
+
+A *sign-up* has slots to take. A *pledge* is a promise to act if enough others do. A *correction*
+rewords a poll. The base class ``Hidden`` keeps private texts out of a ``repr``.
 """
 
 from collections.abc import Sequence
@@ -49,8 +52,9 @@ class Tap(Hidden, frozen=True, kw_only=True):
 
 async def perform(peer: Peer, tap: Tap) -> api.Done:
     """Publish the answer that results from a tap, unless nothing changes. Raises ApiError."""
-    # Each tap builds on the one before. The actions take ``peer.circles.lock`` themselves, so this
-    # has to be another lock.
+    # Each tap builds on the one before, so without a lock two quick taps would read the same
+    # answer, and one would be lost. The actions take ``peer.circles.lock`` themselves, so this has
+    # to be another lock.
     async with peer.lock("circles.tap"):
         tally = await queries.open_tally(peer, tap.key)
         poll = tally.poll
@@ -68,8 +72,9 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
                     raise ApiError("usage", N_("This question is not a sign-up."))
                 case _:
                     assert_never(poll.kind)
-        # The tap must be on the present options and wording. Giving up a pledge or a slot, above,
-        # is spared this check.
+        # The tap must be on the present options and wording. Otherwise its index could mean another
+        # date, or the owner would answer a text that they have not seen. Giving up a pledge or a
+        # slot, above, agrees to nothing, and is spared this check.
         seen = tally.versions.get(tap.key, poll)
         if not seen.has_options_of(poll) or tap.saw != (tally.correction_key or ""):
             raise ApiError("refused", CHANGED)
@@ -80,20 +85,23 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
     """Return the whole answer that results from applying a tap to the owner's ``last`` one."""
     old_vote = last.vote if last and last.vote else Vote()
     choices = {*old_vote.choices}
+    # These are the dates that are accepted only "if need be".
     maybe = {*old_vote.maybe}
     if tap.choices is not None:
         choices = {*tap.choices}
         maybe = set()
     if tap.add is not None:
-        # The closer has promised not to count an omitted answer, so the card shows none of its
-        # options, and they must not come back unseen.
+        # An answer is *omitted* if whoever closes the poll has promised not to count it, so that
+        # its author can answer in another circle. The card shows none of its options, so they must
+        # not come back unseen.
         if last is not None and tally.is_omitted(last):
             choices = set()
             maybe = set()
         choices.add(tap.add)
     is_same = choices == {*old_vote.choices}
-    # The reason for a vote argues for its option, and goes with it. In the kinds that keep it, it
-    # is a remark on taking part, and stays unless the tap turns "none" into "some" or the reverse.
+    # A reason is the text beside an answer. That of a vote argues for its option, so it is dropped
+    # when the option changes. In a date poll, a pledge or a sign-up (``keeps_reason``) it is a
+    # remark on taking part, and stays unless the tap turns "none" into "some" or the reverse.
     takes_part_as_before = bool(choices) == bool(old_vote.choices)
     still_fits = is_same or (tally.poll.kind.traits.keeps_reason and takes_part_as_before)
     reason = last.reason if last and still_fits else ""
@@ -104,6 +112,7 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
         amount=tap.amount,
         companions=[*(old_vote.companions if tap.companions is None else tap.companions)],
         reason=reason if tap.reason is None else tap.reason,
+        # A pledge stays marked as carried out unless the tap picks another option.
         done=last is not None and last.is_done and is_same,
         saw=tap.saw,
         ask_back=tap.ask_back,
