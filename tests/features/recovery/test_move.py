@@ -189,7 +189,7 @@ def test_a_forked_and_guarded_feed_moves_and_its_settings_are_left_behind(visit:
         await site.reopen()
         service = site.service
         await site.call("publish", {"type": "post", "text": "Here again"})
-        assert (FriendLinks.of(service).given, service.shell.copies.count(1)) == ({}, 0)
+        assert (FriendLinks.of(service).issued, service.shell.copies.count(1)) == ({}, 0)
         assert service.rooms.joined[CY].aliases == {}
         assert service.store.local.setting("mirror.choices") == {"feeds": [DI], "is_daily": False}
         assert not (service.home.directory / "onion.key").exists()

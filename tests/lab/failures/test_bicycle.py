@@ -27,14 +27,14 @@ def test_a_deal_meets_the_bounds_and_only_a_fork_hides_a_double_promise() -> Non
 
 
 def test_without_the_rules_of_the_market_the_row_fails(monkeypatch: pytest.MonkeyPatch) -> None:
-    state = rules._state
+    state = rules._state_of
 
     def state_by_consensus(terms: DealTerms, steps: tuple[rules.Step, ...]) -> str:
         """Let a receipt count only once a witness has signed."""
         is_seen = any(step.act == "seen" for step in steps)
         return state(terms, tuple(step for step in steps if is_seen or step.act != "receipt"))
 
-    monkeypatch.setattr(rules, "_state", state_by_consensus)
+    monkeypatch.setattr(rules, "_state_of", state_by_consensus)
     monkeypatch.setattr(bicycle, "is_within_limit", lambda *_: True)
     monkeypatch.setattr(bicycle, "warning_of", lambda *_, **__: "")
     result = SCENARIO.measure(1, 20)

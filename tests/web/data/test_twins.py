@@ -73,7 +73,7 @@ def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
 def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         friend, headers = writer(1).id, bearing(await make_token(site, private="1"))
-        FriendLinks.of(site.service).given[friend] = IssuedLink(
+        FriendLinks.of(site.service).issued[friend] = IssuedLink(
             friend, "ssb:unsaid", "", 0, 1e12, short=ShortForm(friend, "ssb:unsaid", "ssb:unsaid")
         )
         private = f"/private/{segment_of(friend)}"

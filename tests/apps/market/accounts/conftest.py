@@ -13,7 +13,7 @@ def among_friends() -> Iterator[None]:
     """Let nobody be hidden or unknown, and cache nothing."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(queries, "network_of", lambda *_: SimpleNamespace(blocks=()))
-        patch.setattr(queries, "unheard", lambda _: ())
+        patch.setattr(queries, "ignored_requesters", lambda _: ())
         patch.setattr(queries, "is_request_among", lambda *_: False)
         patch.setattr(queries, "proposals", queries._proposals)
         yield

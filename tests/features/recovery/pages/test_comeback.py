@@ -221,7 +221,7 @@ def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
         await take(site, ME.id, words=WORDS, folder=str(folder))
         assert site.service.store.log.received(ME.id) == 2
         site.service.shell.lift_guard()
-        (link,) = FriendLinks.of(site.service).given
+        (link,) = FriendLinks.of(site.service).issued
         with pytest.raises(ApiError, match="revoked"):
             await FriendLinks.of(site.service).use(link, WALLET.id)
 
