@@ -60,8 +60,8 @@ async def _due_steps(peer: Peer) -> list[Step]:
     await peer.folded(MovesView.name)
     if peer.circles.is_catching_up():
         return []
-    # These are the peers that run on this computer. If they include all voters, no answer can be on
-    # its way, and a close need not wait a day. Only the event loop may ask for them.
+    # These are the peers that run on this computer. If they include all voters, a close may skip
+    # its day of waiting (``polls/duties.py``). Only the event loop may ask for them.
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
         # The order matters: a member's new key must take the old one's place before an invitation

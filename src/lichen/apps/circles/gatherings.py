@@ -94,8 +94,7 @@ async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
     poll = replace(poll, chosen=poll.options[choices[0]])
     for gathering in await asyncio.to_thread(_gatherings_of, peer, tally):
         # A move is an ordinary edit, signed by the owner. A circle's gathering is shared, and every
-        # member's edits count in it. Outside circles, another organiser's gathering is left to
-        # them: they may not know the owner, and a stranger's edit does not move their reminders.
+        # member's edits count in it. Outside circles, another organiser's gathering stays as it is.
         if tally.circle is None and gathering.author != peer.id:
             continue
         for app, app_peer in peer.apps():
@@ -115,8 +114,8 @@ def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     is_conversation = bool(readers) and not group_of_readers(readers)
     if not poll.kind.traits.has_dates or chosen is None or is_conversation:
         return None
-    # Another person's gathering does not end the offer: those who said yes are listed as going only
-    # in a gathering of the asker's.
+    # A third person's gathering does not end the offer. So the asker can still make their own, the
+    # only one in which those who said yes count as going.
     if any(gathering.author in (poll.asker, peer.id) for gathering in _gatherings_of(peer, tally)):
         return None
     fields: dict[str, str] = {"poll": poll.key}
@@ -176,7 +175,8 @@ def _gatherings_of(peer: Peer, tally: Tally) -> list[Statement]:
 
     In a circle, only the gatherings of present and former members count, and a block or a mute
     hides none, so that all members see the same. Elsewhere the organiser must be the asker or known
-    to the owner (followed, or in one of their circles or groups), and not blocked or muted.
+    to the owner (followed, or in one of their circles or groups), and not hidden by a block, a
+    mute or the blocks of others.
     """
     poll = tally.poll
     if not poll.kind.traits.has_dates:

@@ -7,10 +7,10 @@ somebody else may have the old key, the steward can remove it *for good*, which 
 circle's group.
 
 The old key's answers stop counting, as those of any removed member do. They cannot pass to the new
-key, because released versions of Lichen leave them out when they check the *close*, the message
-that ends a poll with its totals. The new key can answer open polls again, but that does not count
-in one that is *overdue*, past its deadline. So if the old key has answered an overdue poll that the
-steward has to close, it is closed first.
+key: the *close*, the message that ends a poll and lists the counted answers, is invalid if it lists
+a non-member's, also for released versions of Lichen. The new key can answer open polls again, but
+that does not count in one that is *overdue*, past its deadline. So if the old key has answered an
+overdue poll that the steward has to close, it is closed first.
 """
 
 import asyncio

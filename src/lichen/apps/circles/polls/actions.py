@@ -251,7 +251,7 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         new_answer = SignedAnswer(
             poll.statement, vote, guest=guest, reason=reason, is_done=request.done, saw=saw
         )
-        # This comes first, so that a repeated answer, which publishes nothing, marks the poll too.
+        # Even a repeated answer, which publishes nothing, marks the poll as read.
         mark_poll_read(peer, tally)
         return await publish_answer(peer, tally, new_answer, last_answer)
 
@@ -419,8 +419,8 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     if poll.counts_people and queries.is_overdue(poll, now_ms() + HEAD_START_MS + DAY_MS):
         problem = N_("A question that is passed down needs at least four days.")
         raise ApiError("usage", problem, N_("Each level of circles ends three days earlier."))
-    # A proposal carries the circle's present rule and quorum, unless the asker chose stricter ones.
-    # That keeps a later change of the circle's rules from making it easier to pass.
+    # A proposal gets at least the circle's present quorum, and the circle's rule unless the asker
+    # chose another. What it has copied still applies if the circle relaxes its rules later.
     poll = proposals.with_rules_of(poll, circle)
     message = content.encode_poll(poll)
     # A poll that repeats an open one of the old circle names it, so that only one of them is

@@ -172,7 +172,7 @@ class Card(Hidden, frozen=True, kw_only=True):
     def has_new_dates(self) -> bool:
         """Return whether the owner has accepted some dates, and not yet answered added ones.
 
-        The button "None of these" then declines only the added dates, and keeps the others.
+        The button "None of these" then becomes "None of the new dates", and keeps those accepted.
         """
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"

@@ -388,7 +388,7 @@ def _uncut_deadlines(tally: Tally, new: Poll) -> Iterator[int]:
         # A default deadline is worked out again for the new dates. A typed one may have given way
         # to the default when an early date was added. It returns if it is not after the new first
         # date. It also returns if it was after the first date of its own version, and the new first
-        # date is no earlier, since the asker has accepted that before.
+        # date is no earlier than that one.
         if version.deadline_ms == default_deadline(version, zone, asked_ms):
             yield default_deadline(new, zone, asked_ms)
         elif version.deadline_ms <= first_ms or min(version.numbers) <= first_ms:

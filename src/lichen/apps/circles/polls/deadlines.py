@@ -43,8 +43,7 @@ def is_contradicted(peer: Peer, tally: Tally) -> bool:
     """Return whether other clocks are known, and all are well before the deadline.
 
     This stops even a close by hand, unless that says ``anyway``. Without any other clock the result
-    is False, so a computer on its own can still close by hand, although not automatically. Call it
-    in the event loop.
+    is False, so a computer on its own can still close by hand. Call it in the event loop.
     """
     clocks_ms = _clocks_ms(peer)
     if not clocks_ms or is_confirmed(peer, tally):

@@ -198,8 +198,6 @@ def _is_asked_again(old: Tally, new: Tally) -> bool:
     def subject(tally: Tally) -> object:
         return tally.poll.kind, tally.poll.unit, tally.poll.origin
 
-    # Answers to a poll that was closed or withdrawn are done with: asking it anew is another
-    # question.
     if old.state != OPEN or old.withdrawal or subject(old) != subject(new):
         return False
     return (new.poll.title, new.poll.body) == (old.title, old.body)

@@ -67,7 +67,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         id=poll.key,
         kind=poll.kind,
         # In a proposal, a choice or a pledge this stays the original wording, which is what is
-        # decided. Pages show ``seen_correction`` in its place.
+        # decided. Pages show ``seen_correction`` in its place, if that is set.
         title=tally.text.title,
         asker=poll.asker,
         asked_ms=shown_ms(poll.statement),
@@ -237,7 +237,8 @@ def _answer_rows(peer: Peer, tally: Tally, dropped: list[SignedAnswer]) -> list[
     latest = [
         answer for person, answer in last_by_person.items() if answer.vote or person in superseded
     ]
-    # These are the people whom the owner blocks or mutes. Their votes show, but not their words.
+    # These people are hidden by the owner's block or mute, or by the blocks of others. Their votes
+    # show, but not their reasons.
     hidden = network_of(peer, peer.id).hidden
     # A delegate's report is compared with the close of their circle's copy, if that is stored here.
     copies = queries.copies_of(peer, poll) if poll.counts_people else []

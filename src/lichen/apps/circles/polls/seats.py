@@ -51,8 +51,8 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
     "seat-left" means that the owner would answer for a child in which they no longer are.
     "closed-before" means that the poll repeats one of the old circle that has a verdict.
 
-    A *street* is a circle together with its continuations. "asked-again" means that the poll is
-    decided in a continuation, and "undone" that it belongs to one that does not hold.
+    A *street* is a circle together with its deputies' continuations. "asked-again" means that the
+    poll is decided in a continuation, and "undone" that it belongs to one that does not hold.
     """
     if tally.circle is None:
         return None
@@ -152,7 +152,7 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         seat-public    these delegates' circles are public, so this private poll cannot reach them
         seat-lost      these delegates' circles lost their seats while the poll was open
         left-out       the wider circle has closed without the totals of this copy
-        no-seat        the owner is this copy's steward but no delegate, and so cannot report it
+        no-seat        the owner is this copy's steward, but has no known seat in the wider circle
     """
     poll = tally.poll
     circle = tally.circle
