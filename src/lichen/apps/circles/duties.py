@@ -45,6 +45,7 @@ async def perform(peer: Peer) -> bool:
         # A refused step does not hold up the others, and stays due.
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
+    # While the peer is catching up, ``steps`` may be empty although some are due.
     return bool(steps) or peer.circles.is_catching_up()
 
 

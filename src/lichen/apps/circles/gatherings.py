@@ -10,6 +10,10 @@ it is public, and else name a private group or the people of a conversation.
 
 The *owner* is the person whose peer this is. ``polls/results.py`` and the pages show the link, and
 ``polls/closes.py`` calls ``move``. The synchronous functions are thread-safe.
+
+Only a date poll ``has_dates``, and its ``numbers`` are their starts. ``tally.verdict`` is None
+until the poll is decided; its ``choices`` are the winner, or the tied dates. ``peer.apps()`` gives
+each app with its own ``Peer``, and a hook that an app does not offer is None.
 """
 
 import asyncio
@@ -86,6 +90,7 @@ async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
     Otherwise the poll and its gatherings would show different dates. ``choices`` are those of the
     outcome, which is not published yet; ``tally`` has the earlier date. Raises ApiError.
     """
+    # An outcome that names no date or several, or the same one again, moves nothing.
     if len(choices) != 1 or choices[0] == _chosen_index(tally):
         return
     poll = await asyncio.to_thread(date_poll, peer, tally.poll.key)
@@ -148,10 +153,12 @@ def _options(tally: Tally) -> tuple[DateOption, ...]:
     """
     poll = tally.poll
     circle = tally.circle
+    # Leavers have announced that they leave, but are still listed until the steward records that.
     leavers = circle.leavers() if circle else ()
     yes_voters: list[list[FeedId]] = [[] for _ in poll.options]
     for answer in tally.latest.answers:
         author = answer.author
+        # ``voter_of`` is None for a non-member. Outside circles, anybody is a voter.
         if answer.vote and rules.voter_of(poll, circle, author) and author not in leavers:
             for index in answer.vote.choices:
                 yes_voters[index].append(author)

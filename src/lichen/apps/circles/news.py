@@ -12,6 +12,9 @@ blocked person's text is left out instead.
 A *steward* keeps a circle's minutes, and can replace a member's key by a new one. A *continuation*
 is a new circle with which the deputy carries on; removing the deputy for good *undoes* it. A
 *poster* is a reusable link for asking to join.
+
+``network.hidden`` has all hidden people, and ``network.blocks`` those whom the owner blocks. A
+message's ``readers`` are empty if it is public.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -85,6 +88,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     left_out_authors = _left_out_authors(peer, network)
     # These skip the filter below: they wait for the owner's decision for as long as they are open.
     requests = [request for circle in circles for request in _poster_requests(peer, circle)]
+    # ``STALE_MS`` is the 30 days. A reminder is dated in the future, and so passes too.
     return requests + [
         _item(row)
         for row in rows
@@ -115,6 +119,7 @@ def _circle_row(circle: Circle, news: News, page: str = "", *, is_request: bool 
 
 
 def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    """Yield requests to join, admissions, offices, continuations and leaves."""
     for circle in circles:
         for news in circle_news(peer, circle):
             yield _circle_row(circle, news, is_request=_is_request(peer, circle, news))
@@ -130,11 +135,13 @@ def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
     members of the owner's circles and groups.
     """
     if news.what == "asks":
+        # That is a request to join from an unknown person who has used no member's link.
         return results.is_unasked(peer, circle, news.cause.author)
     return news.what == "continued" and news.cause.author not in peer.known()
 
 
 def _poster_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    """Yield that somebody has made a poster that waits for the owner's agreement as a host."""
     for circle in circles:
         yield from (_circle_row(circle, news, "/poster") for news in poster_news(peer, circle))
 
@@ -153,13 +160,16 @@ def _undo_rows(peer: Peer, joined: Sequence[Circle]) -> list[_Row]:
 
 def _vacancy_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
     """Yield that a circle was handed over to somebody who has left it."""
-    # The owner may have become the steward of a circle after leaving it.
+    # The owner may have become the steward of a circle after leaving it. ``unfinished`` has the
+    # circles that the owner has left, but may still have a part in.
     for circle in (*circles, *peer.circles.unfinished()):
         yield from (_circle_row(circle, news) for news in vacancy_news(peer, circle))
 
 
 def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> Iterator[_Row]:
     for circle in circles:
+        # There is no post if none is pinned, the steward has hidden it, or an edit has taken it
+        # down.
         if post := notices.pinned(peer, circle):
             for news in pin_news(peer, circle):
                 # The steward's act is news, but must not show the words of a blocked person.
@@ -175,6 +185,8 @@ def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_R
     replaced_in: dict[MsgId | None, Mapping[FeedId, FeedId]] = {}
     for tally in queries.without_requests(peer, now_ms):
         if tally.poll.circle not in replaced_in:
+            # This maps each key that the circle's stewards have replaced to the person's newest
+            # one. It is looked up once for each circle, and is empty outside circles.
             replaced_in[tally.poll.circle] = peer.replacements(tally.circle)
         for news in poll_news(peer, tally, now_ms):
             person = replaced_in[tally.poll.circle].get(news.cause.author)
@@ -184,11 +196,13 @@ def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_R
                 continue
             if not _is_hidden(tally, news, network):
                 # A result concerns the owner whoever has asked, so a block hides only the title.
+                # ``shown_text`` is the wording that the poll's page shows, original or corrected.
                 title = "" if tally.poll.asker in network.blocks else tally.shown_text.title
                 yield _Row(news, title, poll_path(tally.poll.key), person=person)
 
 
 def _free_shift_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
+    """Yield the shifts that somebody has given up, and that the owner can take."""
     for tally in queries.without_requests(peer, now_ms):
         if tally.poll.asker in network.blocks:
             continue  # the offer would consist of the asker's words
@@ -238,6 +252,7 @@ def _left_out_authors(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
         for circle in peer.circles.of(peer.id)
         if peer.id in (circle.founder, *circle.requests)
     ]
+    # Applicants have asked to join, and wait for the steward.
     fellows = {feed for circle in own_circles for feed in (*circle.members, *circle.applicants())}
     stewards = {entry.state.steward for circle in own_circles for entry in circle.minutes}
     return network.hidden - stewards - (fellows - network.blocks)

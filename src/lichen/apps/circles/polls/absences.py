@@ -13,6 +13,10 @@ that holds one branch takes no messages of the other. The *minutes* are a circle
 members, and the *electors* are the members who may answer a poll.
 
 All but ``unmet`` is thread-safe. See "Missing answers" in docs/reference/circle-rules.md.
+
+``tally.count`` has the answers that a close would list, and ``count.verdict`` is what they give.
+``tally.verdict`` is the decision, which a copy gets from the wider circle. ``is_after`` holds for a
+message that is both dated and received after a time.
 """
 
 from collections.abc import Collection, Mapping
@@ -74,6 +78,7 @@ def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     # The wait is over; see ``UNMET_WAIT_S``.
     if peer.replication.has_stayed_online(deadline_s, UNMET_WAIT_S):
         return []
+    # ``computers`` groups the members by the computer that runs their key: their own, or a host's.
     unmet_members = peer.replication.unmet(peer.circles.computers([circle]), deadline_s)
     # Somebody who was admitted after the deadline cannot have answered in time.
     timely_entries = (
@@ -95,6 +100,7 @@ def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
     if poll.origin is not None:
         # A wider circle adds up the totals, so any answer may matter until it has decided.
         return tally.verdict is None
+    # The electorate is the circle's members and rules; None outside circles.
     electorate = tally.electorate
     if electorate is not None:
         # Only members are counted, and a continuation lists only those who have joined it so far.
@@ -104,7 +110,8 @@ def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
     statements = [replace(poll.statement, author=feed) for feed in people]
     others = [answer for answer in tally.count.answers if answer.author not in people]
     for option in range(len(poll.options)):
-        # In a pledge of amounts, anybody could give enough alone.
+        # In a pledge of amounts, which has a ``unit`` such as "EUR", anybody could give enough
+        # alone. Any other answer counts as 1.
         vote = Vote((option,), amount=NUMBER_MAX if poll.unit else 1)
         answers = [*others, *(SignedAnswer(statement, vote) for statement in statements)]
         if rules.count_of(poll, electorate, answers).verdict != tally.count.verdict:
@@ -123,6 +130,8 @@ def _with_absent_host(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
     # a deadline after the host's return may give people less time.
     deadline_set_ms = time_of(tally.extension or tally.poll.statement)
     from_ms = int(max(deadline_set_ms, to_ms - LAST_DAYS_MS))
+    # ``peer.hosts()`` has each hosted person's host. ``cut_off`` returns those people whose host
+    # was absent at some time in the period.
     cut_off_keys = peer.replication.cut_off(peer.hosts(), from_ms / 1000, to_ms / 1000)
     if not cut_off_keys:
         return set()
@@ -149,6 +158,7 @@ def _without_answer(tally: Tally, people: set[FeedId]) -> set[FeedId]:
     answered = {
         answer.author for answer in tally.messages.answers if rules.is_timely(answer, deadline_ms)
     }
+    # The minutes, and so ``people``, list a leaver until the steward has recorded the leave.
     return people.difference(answered, unrecorded_leaves(tally.circle, deadline_ms))
 
 

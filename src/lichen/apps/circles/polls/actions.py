@@ -16,6 +16,11 @@ publishes in between. A ``Tally`` is a poll with its answers and its state.
 
 No server can turn an answer away. So some rules, such as that a slot is full or that a person
 answers only one copy, are enforced here, by the answering peer.
+
+``tally.title`` and ``body`` are the latest corrected wording, and those of ``tally.poll`` the
+original. The state ``OPEN`` means that a poll has no *close*, the message that ends it and lists
+the counted answers. ``is_overdue(poll, time)`` says whether the deadline is before that time. A
+*task* (``is_on_board``) is a job on the circle's board.
 """
 
 import asyncio
@@ -123,6 +128,7 @@ async def with_deadline_notices(
 
 async def _ask(peer: Peer, poll: Poll, request: api.Ask) -> api.Done:
     """Publish a poll where the request says: in a circle, a group, a conversation or in public."""
+    # This refuses a deadline that has passed by the clocks of the phones that are signed in here.
     deadlines.check_ahead(peer, poll)
     people = parse_people(request.to)
     destinations = [request.circle is not None, request.group is not None, bool(people)]
@@ -158,6 +164,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     # The new poll stands alone: it is no copy, and no version that would take the answers over.
     poll = replace(poll, origin=None, replaces=None)
 
+    # With ``is_needed``, an invalid zone on this computer is an error, instead of meaning UTC.
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     # Unless a deadline is typed, an open sign-up without shifts takes its own to another circle.
     # Any other open poll that moves does so if that is later than the default, so that the move
@@ -166,6 +173,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     keeps_deadline = is_moved_sign_up and old.deadline_ms and queries.is_open(tally, now)
     if request.until or not keeps_deadline:
         poll = with_deadline(poll, request.until, zone, now)
+    # This is 0 unless the poll is open and moves to another circle.
     kept_ms = moves.kept_deadline_ms(tally, circle, now)
     if not request.until and kept_ms > (poll.deadline_ms or 0):
         poll = replace(poll, deadline_ms=kept_ms)
@@ -194,6 +202,8 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
     async with peer.circles.lock:
         parent = await queries.open_tally(peer, request.id)
         poll = parent.poll
+        # This is None unless the owner is both steward and delegate of a seated circle that has no
+        # copy yet, and the hint's other conditions hold.
         child = queries.passes_to(peer, parent, now_ms())
         if child is None or poll.deadline_ms is None:
             raise ApiError(
@@ -237,6 +247,8 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         if guest and not poll.kind.traits.takes_guests:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last_answer)
+        # With ``ask_back``, the caller wants to have such an amount confirmed before it is
+        # published.
         if request.ask_back and vote is not None:
             _check_not_completing(tally, peer.id, vote)
         if poll.starts:
@@ -292,6 +304,7 @@ def check_numbering(tally: Tally, poll_id: str, choices: Sequence[int | str]) ->
     dates or slots were changed in between, the same number could mean another option.
     """
     seen = tally.versions.get(MsgId(poll_id), tally.poll)
+    # This maps the index of each unchanged option to its index in the current version.
     new_indexes = versions.shared_options(seen, tally.poll)
     is_renumbered = any(new_indexes.get(index) != index for index in range(len(seen.options)))
     # An option that is given by its text is looked up in the current version, and so is safe.
@@ -337,6 +350,7 @@ def _correction_seen(tally: Tally, correction_id: str | None) -> MsgId | None:
     """
     if correction_id is None:
         return tally.correction_key
+    # ``texts`` has the poll's corrections. An id that is not among them counts as none.
     return MsgId(correction_id) if correction_id in tally.texts else None
 
 
@@ -371,6 +385,8 @@ async def publish_answer(
     is_repeat = _is_repeat(tally, new, last)
     # A browser's outbox keeps a tap while the peer is out of reach, so it may arrive after a newer
     # answer. It replaces only an answer that its sender knew of, so ``last`` must be up to date.
+    # ``pending_item`` is None unless this request comes from an outbox, and ``has_feed`` says
+    # whether all stored messages of a feed are indexed.
     outbox_item = pending_item(peer.id)
     if outbox_item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
         raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
@@ -379,6 +395,7 @@ async def publish_answer(
         return api.Done(poll.key, [])
     if outbox_item and not outbox_item.may_replace(last.statement.key if last else None):
         raise ApiError("refused", N_("Another answer of yours arrived first."))
+    # In the message, ``branch`` names the answer that this one follows.
     branch = [last.statement.key] if last else []
     position = content.encode_answer(
         poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done, saw=new.saw
@@ -413,6 +430,7 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     if poll.counts_people and (not circle.seats or not poll.kind.traits.can_pass_down):
         raise ApiError("usage", _NO_SEATS)
     # No copy could be made if this circle is private, and only public circles have seats in it.
+    # ``unreachable`` lists the delegates of those circles, and ``circle.seats`` all delegates.
     if poll.counts_people and [*circle.seats] == seats.unreachable(peer, circle):
         raise ApiError("refused", CANNOT_ANSWER["seat-public"])
     # A copy ends ``HEAD_START_MS`` earlier, and that must leave a day.
@@ -426,6 +444,7 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     # A poll that repeats an open one of the old circle names it, so that only one of them is
     # closed.
     if circle.continues is not None:
+        # Wait briefly until the index has the newest polls.
         await folded(peer)
         if original := await asyncio.to_thread(
             moves.original_of_new_poll, peer, poll, circle, now_ms()
@@ -585,6 +604,7 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     # A companion must answer as a person, and not for a seat. In public, or in a group without a
     # circle, ``people`` is empty, and anybody can be named.
     people = queries.electors(tally) if tally.circle is None else tally.circle.members
+    # ``voter_of`` returns the feed itself only for somebody who answers as a person.
     voters = [feed for feed in people if rules.voter_of(poll, tally.circle, feed) == feed]
     if people and not {*companions} <= {*voters}:
         raise ApiError("usage", N_("Name only people who can answer this question."))

@@ -13,6 +13,12 @@ its asker.
 
 The *owner* is the person whose peer this is. The base class ``Hidden`` keeps private texts out of a
 ``repr``. All but ``with_unheard`` is thread-safe.
+
+A pledge (``has_steps``) counts people, or amounts if it has a ``unit`` such as "EUR". A *task*
+(``is_on_board``) is a job on the circle's board. Only a proposal ``has_pass_rule``, and only date
+polls and sign-ups let an answer have several options (``takes_several``). ``poll.duty`` is what the
+poll asks of the owner, such as to answer it, or to close it once it is overdue. An option
+``has_begun`` if it is a shift that can be neither taken nor given up any more.
 """
 
 import asyncio
@@ -205,6 +211,7 @@ class Card(Hidden, frozen=True, kw_only=True):
         # says no to each date that it leaves out, so all its dates must fit.
         if traits.has_slots:
             return [row for row in self.rows if not row.is_locked][:ROW_BUTTONS_MAX]
+        # A pledge with a ``unit`` needs a typed amount, and a row has no field for that.
         if traits.is_on_board or self.poll.unit or len(self.rows) > ROW_BUTTONS_MAX:
             return []
         if traits.has_dates:
@@ -226,7 +233,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         if len(rows) <= ROWS_MAX:
             return rows
         ranked = sorted(rows, key=self._rank)
-        # A card that hides the owner's answer invites a second one, so one own option is added.
+        # A card that hides the owner's answer invites a second one, so one own option is added. A
+        # shift that has begun is passed over for that row, as it cannot be given up.
         begun = {index for index, option in enumerate(self.poll.options) if option.has_begun}
         own_rows = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
         indexes = [row.index for row in ranked[:CUT_ROWS] + own_rows[:1]]
@@ -250,6 +258,7 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     def is_idle_veto(self, choices: Collection[int]) -> bool:
         """Return whether an answer is a veto that counts as disagreeing, and so has no row."""
+        # ``VETO`` is the index of a proposal's last option, so fewer rows mean that it has none.
         return self.poll.kind.traits.has_pass_rule and VETO in choices and len(self.rows) <= VETO
 
     def wording(self, words: Words, now_s: float) -> Wording:
@@ -302,6 +311,8 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     absence_notes = absences.missing(peer, tally, now_ms) if poll.duty == queries.CLOSE else []
     missing = [feed for note in absence_notes for feed in note.people]
     names = _names(peer, tally, poll, missing)
+    # A circle's poll has an ``electorate``, in which the delegates of one seat can be a single
+    # voter. Otherwise ``electors`` gives the people of a conversation, or nobody.
     voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
     last_answer = queries.own_answer(tally, peer.id)
     late_slots = queries.late_slots(tally, now_ms)
@@ -356,9 +367,12 @@ def has_veto(peer: Peer, tally: Tally) -> bool:
     """
     top = queries.tally_of(peer, tally.poll.origin) if tally.poll.origin else tally
     if top is None:
-        # The copy names one rule. If that is the asker's own choice, such as two thirds, the wider
-        # circle may require consent besides, so the veto is offered.
+        # The top poll cannot be read here, so its circle's rule is unknown. The copy repeats the
+        # one rule that the top poll names: the asker's choice, or else the circle's. So
+        # ``MAJORITY`` is taken to mean that the circle requires no more. Two thirds may be the
+        # asker's choice in a circle that requires consent too, so the veto is offered.
         return tally.poll.rule != MAJORITY
+    # A proposal must meet its own rule and its circle's. Under ``CONSENT``, a veto defeats it.
     return CONSENT in rules.rules_of(top.poll, top.electorate)[0]
 
 
@@ -376,8 +390,9 @@ def _own_vote(tally: Tally, poll: api.PollSummary, own_id: FeedId) -> Vote | Non
 
     - The owner has not answered, or has withdrawn the answer.
     - The answer is the totals of their circle, which they report to a wider one as its delegate.
-    - The closer has promised to leave the answer out of the close, so that the owner can answer
-      another copy of the poll instead (see ``copies.py``).
+    - The answer is *omitted*: the closer has promised not to count it, as after the owner has left
+      the circle. A person may count in only one copy of a poll, so that promise lets them answer in
+      another circle (see ``copies.py``).
     - It is a claim to a task ("I'll do it") that has lapsed.
     """
     last_answer = queries.own_answer(tally, own_id)
@@ -399,7 +414,12 @@ def _rows(
     names: Mapping[FeedId, str],
     late_slots: Collection[int],
 ) -> Iterator[Row]:
-    """Yield the rows of a card. ``late_slots`` can no longer be taken, although others can."""
+    """Yield the rows of a card.
+
+    After its deadline, a rota takes answers only for shifts that were given up and are still free.
+    ``late_slots`` are then all its other shifts. If there is no such free shift, ``late_slots`` is
+    empty, and ``refusal`` applies to the whole poll.
+    """
     vote = _own_vote(tally, poll, peer.id) or Vote()
     own_choices = {*vote.choices}
     winners = _winners(tally)
@@ -419,6 +439,7 @@ def _rows(
         full_bar = max(poll.answer_count, *attendances)
     for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):
         is_mine = index in own_choices
+        # The button of the owner's own shift gives it up, which stays possible after the deadline.
         is_late = index in late_slots and not is_mine
         yield Row(
             index=index,
@@ -448,6 +469,7 @@ def _is_locked(
         return refusal is not None
     if is_mine:  # a slot can be given up after the deadline too
         return option.has_begun or refusal in ("withdrawn", "excluded")
+    # ``option.number`` is how many people the slot needs.
     is_full = option.total >= (option.number or 0)
     return option.has_begun or refusal is not None or is_full
 
@@ -459,8 +481,10 @@ def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
     """
     if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
-    # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it.
+    # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it. It
+    # is *reached* while it has enough for its highest step, even before the close.
     is_relied_on = poll.is_reached or poll.verdict is not None
+    # With a ``unit``, a tap on the own step sends the typed amount, which is how that is changed.
     is_revocable = poll.kind.traits.has_steps and not poll.unit and not is_relied_on
     return "drop" if is_mine and is_revocable else "choice"
 
@@ -498,6 +522,8 @@ def _names(
     peer: Peer, tally: Tally, poll: api.PollSummary, missing: Sequence[FeedId]
 ) -> dict[FeedId, str]:
     """Return the names of everybody whom a card mentions, as the poll's circle knows them."""
+    # ``need.people`` must join a pledge because others have pledged only with them, and ``task.by``
+    # have taken a task or done it.
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind.traits.has_slots:
         people |= {answer.author for answer in tally.count.answers}

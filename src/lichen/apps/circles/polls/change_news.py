@@ -7,6 +7,11 @@ each, such as "replaced", is part of its id in Activity.
 
 A *copy* is a poll that a wider circle has passed down; it has an ``origin``. The *steward* admits
 and removes a circle's members. ``tally.latest`` has everybody's latest answer, without withdrawals.
+
+``tally.withdrawal``, ``correction`` and ``extension`` are None unless the poll has had that change.
+``since(key, cause, sentence)`` makes an event that is dated by the arrival of the message
+``cause``. The key and the id of that message together identify the item, and Activity puts the name
+of the message's author in the place of ``NAME``.
 """
 
 from collections.abc import Iterator
@@ -41,7 +46,9 @@ def _changes(tally: Tally, own_id: FeedId) -> Iterator[tuple[str, Statement, Phr
         if own_answers:
             yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
         return
-    # A correction is news only to somebody who answered an earlier wording.
+    # A correction is news only to somebody who answered an earlier wording. ``earlier_text``
+    # compares only the title and the description. A correction can leave both alone and rename a
+    # slot that the answer took, which ``is_renamed`` finds.
     is_outdated = any(
         corrections.earlier_text(tally, answer) or corrections.is_renamed(tally, answer)
         for answer in own_answers
@@ -59,6 +66,8 @@ def _changes(tally: Tally, own_id: FeedId) -> Iterator[tuple[str, Statement, Phr
     # poll that is missing here, has no predecessor.
     if tally.predecessor is None:
         return
+    # A version makes one event, with the first sentence that applies. It has another asker if the
+    # steward has taken over the poll of somebody who left.
     if has_lost_slot(tally, own_id):
         sentence = N_("{name} changed or removed a slot that you had taken", name=NAME)
         yield "replaced", poll.statement, sentence
@@ -87,6 +96,7 @@ def free_shifts(tally: Tally, own_id: FeedId, now_ms: float) -> Iterator[tuple[N
     There is one event for each message that has freed shifts. A shift is offered until it is taken
     or begins, and only if the owner can answer.
     """
+    # ``starts`` is empty unless the poll is a rota.
     if not tally.poll.starts or queries.why_not_answer(tally, own_id, now_ms) is not None:
         return
     open_slots = queries.open_slots(tally, now_ms)
@@ -97,6 +107,7 @@ def free_shifts(tally: Tally, own_id: FeedId, now_ms: float) -> Iterator[tuple[N
     cause_by_slot = {slot: cause for cause, slots in releases for slot in slots & open_slots}
     for cause in {cause.key: cause for cause in cause_by_slot.values()}.values():
         # The owner's own answer is no news. A removal that the owner wrote as the steward is.
+        # ``POSITION`` is the message type of an answer.
         if cause.author == own_id and cause.type == POSITION:
             continue
         sentence = N_("A shift is free again")
@@ -115,6 +126,8 @@ def taken_slot(tally: Tally, slot: int, cause: Statement) -> tuple[News, str]:
     poll = tally.poll
     sentence = N_("{name} took a slot that was yours before the circle was continued", name=NAME)
     label = _local_label(shifts.shifts_of(poll)[slot], tally) if poll.starts else poll.options[slot]
+    # One answer can fill several of the owner's slots. These events have the same cause, so the key
+    # names the slot, to give each an id of its own.
     return since(f"taken {slot}", cause, sentence), f"{tally.title}: {label}"
 
 

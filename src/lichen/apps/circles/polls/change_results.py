@@ -6,6 +6,10 @@ replaces a poll to change its dates, its slots or its asker, and takes its answe
 
 The *owner* is the person whose peer this is. ``tally.count`` has the answers that count, and
 ``tally.latest`` everybody's latest, however late. A *close* is the message that ends a poll.
+
+``reads_like`` compares the title and the description, and not the names of slots.
+``corrections.earlier_text`` gives the wording to which an answer was given, if somebody else has
+corrected it since. A poll is ``OPEN`` until it has a close, even after its deadline.
 """
 
 from collections.abc import Iterator
@@ -36,6 +40,7 @@ def seen_correction_row(tally: Tally) -> api.TextRow | None:
     answer is known to have been given to it. Other kinds of poll give None, since their
     ``tally.text`` is the corrected wording already.
     """
+    # ``shown_text`` is the wording that people see, and ``text`` the API's ``title`` and ``body``.
     if tally.correction is None or tally.shown_text.reads_like(tally.text):
         return None
     return text_row(tally.correction)

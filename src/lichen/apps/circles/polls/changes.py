@@ -17,6 +17,11 @@ the start of each date, or how many people each slot needs. The *steward* of a c
 circles as *copies*, which have an ``origin`` and depend on its dates and its deadline.
 
 ``now`` is a Unix time in milliseconds. See "Changes to questions" in docs/reference/messages.md.
+
+``tally.title`` and ``body`` are the latest corrected wording. Those of ``tally.poll`` are the
+original, which a new version repeats. The state ``OPEN`` means that a poll has no close, even if it
+is overdue. ``shared_options`` maps the index of each unchanged option to its index in a new
+version.
 """
 
 import asyncio
@@ -124,6 +129,8 @@ async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int |
         done = await _publish(peer, old, contents)
         new_version_id = done.messages[-2]
         done = await _with_fallback(peer, replace(done, id=new_version_id))
+    # The result warns of added dates that may have been misread. ``times`` is empty for a sign-up
+    # without shifts, whose added slots are plain text.
     added = request.add_dates if old.times else ()
     return await with_notices(done, old.kind, added, zone_of(old.zone)), deadline_ms
 
@@ -152,6 +159,7 @@ async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
         if tally.withdrawal is not None:
             return api.Done(tally.poll.key, [])
         _check(tally, peer.id, WITHDRAW)
+        # Only the steward gets past the check with the poll of somebody else, who must have left.
         if tally.circle is not None and tally.poll.asker != peer.id:
             await _record_departure(peer, tally.circle.id, tally.poll.asker)
         return await publish_about(peer, tally.poll, content.encode_withdrawal(tally.poll))
@@ -203,6 +211,8 @@ async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
     if tally is None or not tally.poll.kind.traits.has_slots:
         return done
     poll = tally.poll
+    # Lichen 0.3.0 shows the new version in its original wording. So it needs no message if that was
+    # not corrected and no coming slot is taken.
     title = None if tally.title == poll.title else tally.title
     body = f"{_taken_slots(tally)}\n\n{tally.body}".strip()
     if title is None and body == poll.body:
@@ -284,11 +294,14 @@ def _new_names(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float
     if not request.rename_slots:
         return {}
     _check(tally, own_id, SLOTS)
+    # This refuses slots that are given by number, if the numbers have changed since the version
+    # that the caller saw (``request.id``).
     check_numbering(tally, request.id, [*request.rename_slots])
     return parse_names(tally.poll, request.rename_slots, now)
 
 
 def _zone_for(request: api.ChangePoll) -> Zone:
+    # With ``is_needed``, an invalid zone on this computer is an error, instead of meaning UTC.
     return parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
 
 
@@ -319,6 +332,7 @@ def _replacement(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: flo
         dropped = [*parse_choices(old, request.drop_dates, now)]
         old = renamed(tally, own_id, request, now)
         new = with_slots(old, typed, dropped, now)
+        # This refuses an added slot whose label is the signed one of a renamed slot.
         check_added(tally, old, new)
     else:
         new = with_dates(old, typed, request.drop_dates, now)
@@ -342,6 +356,7 @@ def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
     A rota that was open until its last shift stays open until its new last shift. A slot that is
     added after the deadline brings the default deadline, so that people can take it.
     """
+    # ``last_deadline`` is the earliest deadline that leaves each shift open until it locks.
     if old.starts and old.deadline_ms == rota.last_deadline(old):
         return rota.last_deadline(new)
     has_added = len(versions.shared_options(old, new)) < len(new.options)
@@ -382,6 +397,8 @@ def _uncut_deadlines(tally: Tally, new: Poll) -> Iterator[int]:
         return
     zone = zone_of(new.zone)
     for version in tally.versions.values():
+        # This is the time that the version claims, unless that is implausible, such as after its
+        # receipt.
         asked_ms = believable_ms(version.statement.claimed_ms, version.statement.received_ms)
         if version.asker != new.asker or version.deadline_ms is None:
             continue
@@ -443,6 +460,7 @@ def _why_not_entitled(tally: Tally, own_id: FeedId, what: str) -> Phrase | None:
     Changes are the asker's. But the steward extends the polls that the steward closes, and
     withdraws those of former members.
     """
+    # The steward closes a circle's proposals and choices.
     if what == DEADLINE and rules.is_closed_by_steward(tally.poll):
         return None if tally.closer == own_id else N_("Only the steward of the circle can do this.")
     is_steward = tally.circle is not None and tally.circle.steward == own_id
@@ -457,4 +475,5 @@ def _why_not_entitled(tally: Tally, own_id: FeedId, what: str) -> Phrase | None:
             command = f"lichen poll take-over {tally.poll.key[:9]}"
             return N_("To change this question, take it over first: {command}", command=command)
         return N_("Only the person who asked can do this.")
+    # The owner has asked, but may have left the circle since.
     return N_("Only members can ask in this circle.") if has_left(own_id, tally.circle) else None

@@ -13,6 +13,11 @@ An *outcome* is the asker's message on what follows from a poll. A *copy* is a p
 circle has passed down (it has an ``origin``). Its close gives only totals, and its outcome brings
 back the wider circle's verdict. The *owner* is the person whose peer this is, and ``now`` is a Unix
 time in milliseconds. See "Closing automatically" in docs/reference/circle-rules.md.
+
+The state ``OPEN`` means that a poll has no close, even if it is overdue. The *electors* are the
+members of its circle or conversation; any other poll has none. ``tally.count`` has the answers that
+a close would list. The *steward* writes the circle's *minutes*, and the *deputy* can take that
+place by starting a new circle.
 """
 
 import asyncio
@@ -174,6 +179,7 @@ def unheard_from(peer: Peer, tally: Tally, now: float) -> Note:
     """
     poll = tally.poll
     # Outside circles and conversations there is no list of voters, so those who answered stand in.
+    # ``awaited`` gives the electors, except keys that the steward of a new circle has replaced.
     people = moves.awaited(peer, tally) or [*{answer.author for answer in tally.count.answers}]
     # A feed arrives in order, so all answers before a notice of leaving are here.
     people = [feed for feed in people if not has_left(feed, tally.circle)]
@@ -209,6 +215,8 @@ def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:
     # clock that confirms the deadline, so that one wrong clock cannot end a poll.
     has_time_reason = Note("clock") in reasons or Note("not-due") in reasons
     if not has_time_reason and not deadlines.is_confirmed(peer, tally):
+        # "clock" stands here for a missing confirmation: no phone, other computer or voter's
+        # message is known to be past the deadline.
         reasons.append(Note("clock"))
     reasons += absences.missing(peer, tally, now)
     return reasons + _unmet_besides(reasons, peer, tally, now)
@@ -241,13 +249,17 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
         if poll.asker != peer.id:
             raise ApiError("refused", N_("Only the person who asked can do this."))
         # A sign-up or a task has no closer and is never closed, so it can get an outcome at any
-        # time.
+        # time. ``is_open`` also ends for a withdrawn poll, and outside circles about a month after
+        # the deadline, so these need no close first.
         if poll.kind.traits.closer and queries.is_open(tally, now_ms()):
             raise ApiError("refused", N_("This question is not closed yet."))
+        # In a tie, ``verdict.choices`` has the tied options. Otherwise it has the winner or the met
+        # step of a pledge, if there is one.
         if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
             raise ApiError("usage", N_("Choose one of the options that are tied."))
         if not choices and verdict is not None and verdict.name != rules.TIE:
             choices = verdict.choices
+        # The request itself must have a text or a choice; a winner filled in above is not enough.
         if not (body or request.choices):
             raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
         if tally.outcome and (tally.outcome.choices, tally.outcome.body) == (choices, body):
@@ -266,6 +278,7 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     """
     if not queries.has_been_steward(copy, peer.id):
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    # The parent is the poll to which the copy's totals are reported; None if it is not stored here.
     parent = await asyncio.to_thread(queries.parent_poll, peer, copy)
     if parent is None or parent.verdict is None:
         raise ApiError("refused", N_("The wider circle has no result yet."))

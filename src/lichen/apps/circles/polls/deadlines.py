@@ -7,6 +7,10 @@ advance in between.
 
 A *host* runs the peers of other members on one computer. They all have one clock, so they confirm
 nothing to each other.
+
+``is_overdue(poll, time)`` says whether the poll's deadline is before that time, and is False if it
+has none. The *closer* is who may end a poll with a *close*, and its ``electors`` are the members of
+its circle or conversation.
 """
 
 from collections.abc import Sequence
@@ -46,6 +50,7 @@ def is_contradicted(peer: Peer, tally: Tally) -> bool:
     is False, so a computer on its own can still close by hand. Call it in the event loop.
     """
     clocks_ms = _clocks_ms(peer)
+    # A voter's message can confirm the deadline although all readings are before it.
     if not clocks_ms or is_confirmed(peer, tally):
         return False
     return not queries.is_overdue(tally.poll, max(clocks_ms) + TOLERANCE_MS)
@@ -88,6 +93,7 @@ def _on_other_computers(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
     dated by this clock. The circles still know their host.
     """
     feeds_here = peer.replication.feeds_here()
+    # This has the host of each hosted person. ``feeds_here`` are those that this computer signs.
     hosts = peer.hosts()
     return [feed for feed in feeds if feed not in feeds_here and hosts.get(feed) not in feeds_here]
 
@@ -98,5 +104,7 @@ def last_written_ms(peer: Peer, feed: FeedId) -> float:
     It is at most the time of its receipt, so a date in the future proves nothing.
     """
     last_sequence = peer.log.received(feed)
+    # ``received`` is the sequence of the feed's newest stored message, or 0. ``run`` reads a range
+    # of sequences, here only that one.
     rows = peer.log.run(feed, last_sequence, last_sequence, 1) if last_sequence else []
     return min(decode_row(rows[0]).timestamp, rows[0].received_ms) if rows else 0

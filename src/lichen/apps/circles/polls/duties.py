@@ -19,6 +19,10 @@ The *owner* is the person whose peer this is. A *close* ends a poll and lists it
 and the *closer* is who may write it. A closed poll is ``REPORTED`` while some messages to check its
 close are missing here, and ``CHECKED`` once the totals are found right. A *pledge* is a promise to
 act if enough others do; its options are rising totals, also called steps.
+
+``is_overdue(poll, time)`` says whether the deadline is before that time. The state ``OPEN`` means
+that a poll has no close, whereas ``is_open`` also ends with a withdrawal, and outside circles about
+a month after the deadline. The ``electors`` are the members of a poll's circle or conversation.
 """
 
 from collections.abc import Iterator
@@ -74,6 +78,7 @@ def _grace_ms(tally: Tally, running: set[FeedId]) -> float:
 
 
 def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
+    """Yield the step that repeats the parent's correction or withdrawal on a copy."""
     if change := relay.due(peer, copy):
         copy_id = copy.poll.key
         duty = _duty_about(N_("Pass on a change to a question"), copy)
@@ -82,6 +87,9 @@ def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
 
 
 def _omission_steps(peer: Peer, tally: Tally) -> Iterator[Step]:
+    """Yield the step by which the closer confirms withdrawn answers."""
+    # ``to_omit`` maps each person who has withdrawn or lost their vote to the sequence of their
+    # last answer. That is part of the name, so that a later withdrawal makes a new step.
     if tally.closer == peer.id and tally.state == OPEN and (answers := copies.to_omit(tally)):
         duty = _duty_about(N_("Confirm that an answer is withdrawn"), tally)
         yield Step(f"omit {tally.poll.key} {answers}", duty, partial(_omit, peer, tally.poll.key))
@@ -92,11 +100,13 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     # A tie is not final: the asker can still settle it, which has to be passed on too.
     is_final = copy.verdict is not None and copy.verdict.name != rules.TIE
     parent = None if is_final else queries.parent_poll(peer, copy)
+    # ``parent_poll`` gives None if the parent is not stored here, or the copy is not genuine.
     if parent is None or parent.circle is None or copy.circle is None:
         return
     copy_id = copy.poll.key
     # That is the copy's steward if they are a delegate, and otherwise each of the seat's delegates.
     is_spokesperson = seats.speaks_for(peer.id, copy.circle, parent.circle)
+    # Contesting the other delegate's totals, or saying that nobody answered, counts as a report.
     must_report = is_spokesperson and not copies.has_reported(parent, peer.id, copy.circle.id)
     duty = _duty_about(N_("Pass on the result of a question"), copy)
     # A verdict waits while the parent is ``REPORTED``, that is, while its close cannot be checked
@@ -105,6 +115,7 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
         is_steward = copy.circle.steward == peer.id
         # A steward who has handed over may still hold the seat, and alone read the wider circle.
         relays = is_steward or (is_spokesperson and queries.has_been_steward(copy, peer.id))
+        # ``settled`` is the option with which the asker has settled a tie, or None.
         if relays and (copy.verdict is None or parent.settled not in (None, copy.settled)):
             request = api.WriteOutcome(copy_id, _own_outcome_text(copy, peer.id))
             write = partial(closes.write_outcome, peer, request)
@@ -160,6 +171,7 @@ async def _report(peer: Peer, copy: Tally, parent_id: MsgId) -> api.Done:
     vote = Vote(report=Report(copy.circle.id, copy.close.statement.key, copy.count.totals))
     async with peer.circles.lock:
         parent = await queries.open_tally(peer, parent_id)
+        # Only a proposal has a pass rule, and a *quorum*: the share of the voters who must answer.
         if copy.poll.kind.traits.has_pass_rule and not any(copy.count.totals):
             # A circle in which nobody answered a proposal must not help to reach the quorum, but
             # a closer with Lichen 0.2 would count an empty report. So this is a withdrawal that

@@ -27,6 +27,8 @@ def could_decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
         return False
     if tally.poll.origin is not None:
         return True
+    # ``count.verdict`` is what the answers give, even before a close. It is None for a sign-up, a
+    # task and an invalid close.
     if tally.count.verdict is None:
         return False
     # ``could_change`` tries them on each option. Not answering is a case of its own, which can cost
@@ -51,6 +53,8 @@ def deciding_shares(peer: Peer, tally: Tally, poll: api.PollSummary) -> list[api
     # with its host.
     signed_by = {share.host: {share.host} for share in poll.hosts}
     for answer in tally.count.answers:
+        # This yields the host whose computer signed the answer, or nothing if its author was not
+        # hosted at the time.
         for host in peer.circles.count_by_host([answer.statement]):
             signed_by.setdefault(host, set()).add(answer.author)
     return [share for share in poll.hosts if could_decide_result(tally, signed_by[share.host])]

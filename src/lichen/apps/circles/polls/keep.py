@@ -15,6 +15,11 @@ them for *guests*, each with an answer of its own; the guest "" is the person th
 
 The *minutes* are the steward's record of members. An *original* is the old circle's poll that a new
 one asks again. A *task* is a job on the circle's board, and a *claim* is the answer "I'll do it".
+
+``tally.messages.answers`` has all answers, each author's in order, and a withdrawal has no
+``vote``. ``tally.count`` has those that count, and ``tally.latest`` each member's latest, however
+late. A poll is ``OPEN`` until it has a close, even after its deadline. A circle's *community* is
+the circle together with its continuations, and knows each person's ``earlier`` keys.
 """
 
 import asyncio
@@ -70,6 +75,7 @@ async def keep_slots(peer: Peer, tally: Tally, slots: set[int], now_ms: float) -
     """
     pending = await asyncio.to_thread(repeats, peer, tally.circle, now_ms) if tally.circle else []
     for repeat in pending:
+        # A repeat also lists the slots that the owner has here already, which need no keeping.
         added = rota.slots_of(repeat.answer) - rota.slots_of(repeat.last)
         if repeat.tally.poll.key == tally.poll.key and added & slots:
             return [*(await actions.publish_answer(peer, *repeat)).messages]
@@ -107,6 +113,8 @@ def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tall
             takers = [
                 answer.statement for answer in tally.latest.answers if slot in rota.slots_of(answer)
             ]
+            # A slot can need several people. While it has a free place, the owner can still keep
+            # it.
             if takers and not free_places[slot]:
                 yield tally, slot, max(takers, key=lambda statement: statement.received_no)
 
@@ -119,6 +127,7 @@ def _earlier_answers(
     Each comes with those answers, one for each guest, in the indexes of its own options. A met
     pledge is among them while an earlier key's promise is yet to be carried out.
     """
+    # Nothing can be left to repeat unless the circle has replaced a key, or continues another.
     if peer.id not in circle.members or not (circle.replaced or circle.continues):
         return
     owner = peer.circles.community(circle).member(peer.id)
@@ -196,6 +205,8 @@ def _is_asked_again(old: Tally, new: Tally) -> bool:
     """
 
     def subject(tally: Tally) -> object:
+        # ``unit`` is what a pledge of amounts measures, such as "EUR". ``origin`` is the wider
+        # circle's poll, if this one was passed down from there.
         return tally.poll.kind, tally.poll.unit, tally.poll.origin
 
     if old.state != OPEN or old.withdrawal or subject(old) != subject(new):
@@ -248,10 +259,12 @@ def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:
     """
     if old.key == new.key or answer.vote is None:
         return answer
+    # ``shared_slots`` matches slots by their start and their label, as signed or as corrected.
     new_indexes = shared_slots(old, new) if new.kind.traits.has_slots else _shared_options(old, new)
     choices = tuple(
         sorted({new_indexes[index] for index in answer.vote.choices if index in new_indexes})
     )
+    # These are the dates that were accepted only "if need be".
     maybe = tuple(
         sorted({new_indexes[index] for index in answer.vote.maybe if index in new_indexes})
     )
@@ -315,6 +328,7 @@ def is_live_claim(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
 
     Of the answers to a task, only such a claim is repeated.
     """
+    # The options of a task are its statuses. A claim lapses after ``CLAIM_MS``, a week.
     is_taken = rota.slots_of(answer) == {board.STATUSES.index(board.TAKEN)}
     is_recent = now_ms < time_of(answer.statement) + board.CLAIM_MS
     return is_taken and is_recent and board.task_of(tally, now_ms).status != board.DONE
@@ -339,6 +353,7 @@ def _slot_repeats(
             for slot in added:
                 free_places[slot] -= 1  # so that the owner's guests do not get the same place
             last = answers_since[-1] if answers_since else None
+            # An answer replaces the last one for the same guest, so it has to list those slots too.
             vote = Vote(tuple(sorted(added | rota.slots_of(last))))
             yield Repeat(tally, replace(last or earlier, vote=vote), last)
 

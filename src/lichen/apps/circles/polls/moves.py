@@ -21,6 +21,13 @@ A *close* ends a poll and gives its *verdict*; the *closer* may write it. The *m
 steward's record of members. A *pledge* (``has_steps``) is a promise to act if enough others do, a
 *task* (``is_on_board``) is a job on the circle's board, and a *sign-up* (``has_slots``) has slots
 to take, also for *guests*, who have no peer.
+
+The state ``OPEN`` means that a poll has no close, even if it is overdue. ``queries.asked_again``
+gives the id of an open poll's repetition, and ``queries.originals`` a poll's original, then the
+original of that, and so on. ``tally.count`` has the answers that count, ``tally.latest``
+everybody's latest however late, and ``tally.messages.answers`` all, including withdrawals, which
+have no ``vote``. ``replaced`` maps old keys to new ones: in a circle by its own minutes, and in a
+community by those of the whole street.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -80,6 +87,7 @@ def is_filled_again(peer: Peer, tally: Tally, slot: int) -> bool:
     repetition = queries.tally_of(peer, repetition_id) if repetition_id else None
     if repetition is None:
         return False
+    # The repetition may lack the slot, such as a shift that had passed when it was asked.
     new_slot = repeats.shared_slots(tally.poll, repetition.poll).get(slot)
     return new_slot is not None and not queries.free_places(repetition)[new_slot]
 
@@ -115,7 +123,8 @@ def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     if peer.circles.community(new).before(new):
         return [tally for tally in _still_open(peer, new, now_ms) if not _stays(tally)]
     # An ordinary member's continuation makes no street with the old circle, and so does not show
-    # that circle's polls. All open ones are listed, including pledges.
+    # that circle's polls. All open ones are listed, including pledges. ``continued_circles`` has
+    # the latest circle first.
     old = next(iter(continued_circles(peer, new)), None)
     if old is None:
         return []
@@ -123,6 +132,7 @@ def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     return [
         tally
         for tally in still_open
+        # ``similar_in`` finds candidates, and ``repetition`` the one that repeats the poll.
         if not repeats.repetition(tally, queries.similar_in(peer, new, tally))
     ]
 
@@ -131,6 +141,7 @@ def staying(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls and tasks that go on in the circles that deputies have continued."""
     polls = [tally for tally in _still_open(peer, new, now_ms) if _stays(tally)]
     tasks = queries.select(peer, _polls_of_earlier_circles(peer, new, now_ms), "board", now_ms)
+    # This leaves out the tasks that are done, or have faded because nobody cares about them.
     unfinished = (board.NEEDED, board.TAKEN)
     return polls + [tally for tally in tasks if board.task_of(tally, now_ms).status in unfinished]
 
@@ -142,6 +153,8 @@ def original_of_new_poll(peer: Peer, poll: Poll, circle: Circle, now_ms: float) 
 
     The new poll names this id, that of the original's first version, in its field ``repeats``.
     """
+    # Alike polls have the same kind, title and origin, and sign-ups also a slot in common. The
+    # closest has the same options, or failing that the same description.
     alike = [tally for tally in _still_open(peer, circle, now_ms) if repeats.is_alike(tally, poll)]
     return min(alike, key=lambda tally: repeats.distance(tally, poll)).first_key if alike else None
 
@@ -192,6 +205,7 @@ def pledged_but_gone(peer: Peer, tally: Tally) -> list[FeedId]:
     pledgers = (
         answer.author for answer in tally.latest.answers if answer.vote and not answer.is_done
     )
+    # ``is_here`` is False for a replaced key, and for somebody who has left or was removed.
     return sorted({key for key in pledgers if not community.is_here(key)})
 
 
@@ -208,6 +222,7 @@ def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
     )
     earlier = [*_of_replaced_keys(tally, community), *in_originals]
     people = {_person(answer, community)[0] for answer in earlier if answer.vote}
+    # Any answer of the newest key to this poll, even a withdrawal, counts as answering again.
     people -= {answer.author for answer in tally.messages.answers}
     return sorted(feed for feed in people if _is_here_or_may_join(feed, community))
 
@@ -222,6 +237,7 @@ def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
     if community is None:
         return []
     old_circles = (old.circle for old in queries.originals(peer, tally) if old.circle)
+    # ``remaining`` are the members who have neither left nor been removed for good.
     people = {community.replaced.get(feed, feed) for old in old_circles for feed in old.remaining()}
     absent = people.difference(queries.electors(tally))
     return sorted(feed for feed in absent if _is_here_or_may_join(feed, community))
@@ -247,6 +263,7 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     # ones.
     for new, old in pairwise(polls):
         answered |= {_person(answer, community) for answer in new.messages.answers}
+        # This maps the index of each slot of ``old`` to its index here, if this poll still has it.
         new_indexes = repeats.shared_slots(old.poll, tally.poll)
         for answer in (*old.count.answers, *_of_replaced_keys(old, community)):
             person = _person(answer, community)
@@ -411,6 +428,7 @@ def _stays(tally: Tally) -> bool:
     poll = tally.poll
     if poll.origin is not None or poll.kind.traits.is_on_board:
         return True
+    # A pledge is the only kind left here that lacks the trait ``is_asked_again``.
     needs_steward = tally.circle is not None and tally.closer in (None, tally.circle.steward)
     return not poll.kind.traits.is_asked_again and not needs_steward
 
@@ -431,6 +449,8 @@ def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> boo
     } - {None}
     if not deputies:
         return False
+    # ``successors`` leaves out the circles of a founder who was removed for good, whereas
+    # ``in_group`` has all circles of a private group.
     candidate_circles = (
         peer.circles.in_group(circle.group) if circle.group else peer.circles.successors(circle)
     )
@@ -462,6 +482,7 @@ def _is_here_or_may_join(feed: FeedId, community: Community) -> bool:
     # still join, unless its steward has declined or removed them.
     if standing == "stranger":
         return not any(feed in circle.refused for circle in community.line)
+    # "here" includes those who have yet to follow a deputy. The rest have left or were removed.
     return standing == "here"
 
 

@@ -15,6 +15,10 @@ unless it is renewed.
 ``tally.count`` has the answers that count, and ``tally.latest`` everybody's latest, however late.
 The *electors* are the members who may answer. ``since`` dates an event by the arrival of its
 message.
+
+A poll is ``OPEN`` until it has a close, even after its deadline. ``queries.acting_answers`` are
+those that take part in a pledge at the step that is met. The *minutes* are the steward's record of
+members, in which a person's new key can *replace* their old one.
 """
 
 from collections.abc import Iterator
@@ -44,6 +48,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     own_id = peer.id
     opening = poll.statement
     deadline_ms = poll.deadline_ms
+    # The electors of a closed poll are those who were members at its close.
     if poll.circle and own_id not in queries.electors(tally) and not _has_answered(tally, own_id):
         return  # the owner is an observer, or joined after the close
     # Somebody who was admitted after the deadline could not answer, so the poll is no news to them.
@@ -51,6 +56,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if not has_joined_late or _has_answered(tally, own_id):
         yield from change_news(tally, own_id)
     if tally.withdrawal is not None:
+        # The poll was withdrawn, which ``change_news`` tells to those who answered.
         return
     # A new version is told as a change, above. A public poll outside circles, which has no
     # ``readers``, asks nobody by name. Nor is a poll announced that arrived only after its
@@ -63,6 +69,8 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         elif not (has_joined_late or queries.is_overdue(poll, opening.received_ms)):
             yield since("asked", opening, N_("{name} asks", name=NAME))
     if poll.kind.traits.is_on_board:
+        # ``lapses_ms`` has the end of each claim that still holds, and is empty once the task is
+        # done.
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own_id):
             sentence = N_("A task that you took returns to the board unless you renew it")
             # The key has the time, so that a renewed claim gets a reminder of its own.
@@ -76,6 +84,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if is_unanswered and deadline_ms and opening.received_ms < deadline_ms - REMINDER_MS:
         sentence = N_("A question ends within a day, and you have not answered")
         yield News("reminder", opening, sentence, deadline_ms - REMINDER_MS)
+    # The duty to close is the closer's, from the deadline on.
     if duty == queries.CLOSE and deadline_ms:
         sentence = N_("A question could not be closed automatically, and waits for you")
         # The peer closes by itself after ``GRACE_MS``. This is due if it has not done so an hour
@@ -102,6 +111,8 @@ def _is_left_over(tally: Tally, own_id: FeedId) -> bool:
 
 def _shortfall_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     """Yield that a met pledge has fallen short, for its asker and for those who are still in it."""
+    # The causes are the later answers and the departures by which people dropped out before doing
+    # their part. There are none while enough are left. The last to arrive is told.
     cause = max(
         pledges.shortfall_causes(tally), key=lambda statement: statement.received_no, default=None
     )
@@ -129,6 +140,7 @@ def _companion_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     replaced_companions = circle.replaced.keys() & own_answer.vote.companions
     if not replaced_companions:
         return
+    # The event is the entry of the minutes that replaced such a key.
     for entry in circle.minutes:
         if replaced_companions & replaced_by(entry).keys():
             sentence = N_("Renew your pledge: somebody whom it names has a new identity")
@@ -142,6 +154,8 @@ def _reached_news(peer: Peer, tally: Tally) -> Iterator[News]:
     # These are the people who would act at the highest step, which is the last option.
     pledgers = rules.pledgers(tally.latest.answers, len(tally.poll.options) - 1)
     is_in_it = any(answer.author == peer.id for answer in pledgers)
+    # For a copy, ``top`` is the widest circle's poll. The completing answer is the one since whose
+    # arrival that pledge has stayed at its highest step.
     top = provisional.deciding_poll(peer, tally)
     if is_in_it and top and (completing := pledges.completing_answer(top)):
         sentence = N_("Enough have pledged, and you are in it (not final yet)")
@@ -185,11 +199,13 @@ def _is_uncounted(tally: Tally, own_id: str) -> bool:
     # The answer of a key that has left or was replaced is not among the latest, but the dropped.
     own_answers = [answer for answer in tally.latest.answers if answer.author == own_id]
     answers = own_answers or dropped_answers(tally)
+    # ``is_personal`` rules out a delegate's report of a circle's totals.
     has_voted = any(answer.author in own_keys and answer.is_personal for answer in answers)
     return tally.state == rules.CHECKED and has_voted and not is_listed
 
 
 def _is_own_tie(tally: Tally, own_id: str) -> bool:
+    """Return whether the owner's poll ended in a tie, and has no outcome that could settle it."""
     is_tie = tally.verdict is not None and tally.verdict.name == rules.TIE
     return is_tie and tally.outcome is None and tally.poll.asker == own_id
 
@@ -200,6 +216,7 @@ def _overfull(tally: Tally, own_id: str) -> Iterator[News]:
     This happens when people take its last place while their peers are apart. Nobody loses the
     place.
     """
+    # ``numbers`` has how many people each slot needs.
     for slot, needed in enumerate(tally.poll.numbers):
         if tally.latest.totals[slot] <= needed:
             continue

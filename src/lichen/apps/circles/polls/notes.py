@@ -12,6 +12,10 @@ A *copy* is a poll that a wider circle has passed down; its ``origin`` is the to
 *reports* its totals upwards, and its steward brings the verdict back as its *outcome*. A *pledge*
 (``has_steps``) is a promise to act if enough others do. The *owner* is the person whose peer this
 is.
+
+``tally.verdict`` is the decision, and the ``verdict`` of a count is what its answers would give.
+The ``electors`` are the members of a poll's circle or conversation. The steward can *replace* a
+member's key by the same person's new one, which ``newest_key`` returns.
 """
 
 from collections.abc import Iterator, Sequence
@@ -86,11 +90,17 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
     # here.
     if not queries.is_in_order(tally):
         yield Note("outsider" if tally.circle else "no-circle", [poll.asker])
+    # If the poll needs a steward who is gone, that note takes the place of "waiting". A copy can
+    # have the wider circle's verdict while it is still open, and then gets no such note. There is
+    # no closer for a sign-up, a task, a withdrawn poll, or one whose asker would close it but has
+    # left.
     if vacancy := _vacancy_notes(peer, tally):
         yield from vacancy
     elif tally.state == OPEN and not tally.verdict and closer and queries.is_overdue(poll, now_ms):
         # Outside circles the asker may never close it, and it then stays a running count.
         yield Note("waiting" if poll.circle else "running", closer)
+        # This is False if the deadline is fixed because the poll spans circles, or if all its dates
+        # have passed.
         is_extendable = corrections.is_worth_extending(poll, now_ms)
         absence_notes = absences.missing(peer, tally, now_ms) if is_extendable else []
         # The note advises a later deadline. That alone does not help those whom a fork of the
@@ -119,7 +129,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
     if dropouts.is_decided_by_departure(tally):
         yield Note("members-changed")
     # People can take the last place of a slot while their peers are apart, and the count turns
-    # nobody away.
+    # nobody away. ``numbers`` has how many people each slot needs.
     if poll.kind.traits.has_slots:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
@@ -153,6 +163,7 @@ def _unreliable_notes(peer: Peer, tally: Tally) -> list[Note]:
     if tally.circle is None or not gone_keys:
         return []
     community = peer.circles.community(tally.circle)
+    # "here" means that the person, under their newest key, has neither left nor been removed.
     renewed = [key for key in gone_keys if community.member(key).standing == "here"]
     former = [key for key in gone_keys if key not in renewed]
     notes = Note("counted-former", former), Note("counted-replaced", renewed)
@@ -161,6 +172,8 @@ def _unreliable_notes(peer: Peer, tally: Tally) -> list[Note]:
 
 def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:
     """Return who can go on if an open poll needs a steward who has left or has a new identity."""
+    # A poll is *stranded* if its asker would close it but has left, so that the steward has to take
+    # it over. The steward also closes a circle's proposals, choices and copies.
     needs_steward = tally.is_stranded or rules.is_closed_by_steward(tally.poll)
     if tally.circle is None or tally.state != OPEN or tally.withdrawal or not needs_steward:
         return []
@@ -177,6 +190,8 @@ def _companion_notes(tally: Tally, own_id: FeedId) -> Iterator[Note]:
     own_answer = queries.own_answer(tally, own_id)
     if own_answer and own_answer.vote and tally.circle and tally.state == OPEN:
         companions = own_answer.vote.companions
+        # ``voter_of`` gives None for a non-member, and a circle's id for somebody who answers for a
+        # seat.
         absent = [
             feed for feed in companions if rules.voter_of(tally.poll, tally.circle, feed) != feed
         ]
@@ -220,6 +235,7 @@ def _uncounted_notes(tally: Tally) -> Iterator[Note]:
     missing = [feed for feed in former if newest_keys[feed] not in latest_authors]
     is_pledge = tally.poll.kind.traits.has_steps
     # Only a pledge tells apart those who are still here with a new key: their promise may hold.
+    # ``remaining`` are the members who have neither left nor been removed for good.
     staying = tally.circle.remaining() if is_pledge and missing and tally.circle else ()
     if without_key := [feed for feed in missing if newest_keys[feed] not in staying]:
         yield Note("counted-former", without_key)
@@ -231,6 +247,7 @@ def _uncounted_notes(tally: Tally) -> Iterator[Note]:
         if pledges.has_fallen_short(tally):
             yield Note("broken")
     elif late or counted_but_gone or dropped:
+        # ``latest`` lacks the dropped answers, so ``would_change`` counts again with them.
         differs = tally.latest.verdict != verdict or (dropped and dropouts.would_change(tally))
         count = len({*counted_but_gone, *(answer.author for answer in (*late, *dropped))})
         yield Note("would-change" if is_final and differs else "not-counted", count=count)

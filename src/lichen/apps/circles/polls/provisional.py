@@ -11,6 +11,9 @@ and has enough. A *continuation* is a new circle that carries on an old one.
 
 ``tally.count`` has the timely answers, which a close would list, and ``count.verdict`` is what
 these give. ``tally.latest`` has everybody's latest answer, however late.
+
+Only a pledge ``has_steps`` and ``can_join_late``. A poll is ``OPEN`` until it has a close, and
+``CHECKED`` once the listed answers are here and give the totals of the close.
 """
 
 from lichen.apps.circles import copies, pledges, queries, rules
@@ -27,7 +30,9 @@ def is_reached(peer: Peer, tally: Tally) -> bool:
     if top is None or not pledges.is_at_top(top.poll, top.count):
         return False
     # Neither a withdrawal after the deadline nor a removal from a continuation changes the count,
-    # but those people will not act.
+    # but those people will not act. ``latest`` lacks those who have withdrawn. ``gone`` has the
+    # keys that the old circle, where a pledge is counted, still lists although the continuation has
+    # lost or replaced them.
     gone = moves.pledged_but_gone(peer, top)
     standing = [answer for answer in top.latest.answers if answer.author not in gone]
     if not pledges.is_at_top(top.poll, rules.count_of(top.poll, top.electorate, standing)):
@@ -60,6 +65,8 @@ def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
             return None
         visited.add(tally.poll.key)
         parent = queries.parent_poll(peer, tally)
+        # The parent is the poll one level up, which may be a copy too. It is None if it is not
+        # stored here. The copy's totals get there by a delegate's report.
         if parent is None or not copies.has_totals_of(parent, tally.poll.circle):
             return None
         tally = parent

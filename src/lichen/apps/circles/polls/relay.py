@@ -31,6 +31,7 @@ def due(peer: Peer, copy: Tally) -> tuple[MsgId, Content] | None:
     if parent.withdrawal is not None:
         return parent.withdrawal.key, content.encode_withdrawal(copy.poll)
     correction = parent.correction
+    # ``reads_like`` compares title and description, here with the copy's present wording.
     if correction is None or correction.reads_like(copy.correction or copy.poll.text):
         return None
     # If the owner has relayed this wording and the copy still differs, a later steward's wording
@@ -68,10 +69,14 @@ def _parent_to_relay(peer: Peer, copy: Tally) -> Tally | None:
     """
     own_id = peer.id
     child = copy.circle
+    # A copy has a verdict once a steward has relayed the wider circle's.
     if copy.verdict or copy.withdrawal or not queries.has_been_steward(copy, own_id):
         return None
     parent = queries.parent_poll(peer, copy)
+    # The parent is None if it is not stored here, or the copy is not genuine.
     if child is None or parent is None or parent.circle is None or not child.has_joined(own_id):
         return None
+    # ``speaks_for`` holds for the child's steward if they are a delegate, and otherwise for each of
+    # its delegates.
     relays = child.steward == own_id or seats.speaks_for(own_id, child, parent.circle)
     return parent if relays else None

@@ -28,6 +28,7 @@ def parse_names(poll: Poll, typed: Mapping[str, str], now_ms: float) -> slot_nam
     old_names = slot_names.names_of(poll)
     new_names: dict[int, str] = {}
     for selector, text in typed.items():
+        # ``parse_line`` cleans a text into one line, and raises ApiError if it is too long.
         if not (name := parse_line(text)):
             raise ApiError("usage", N_("A slot needs a name."))
         # The exact name is tried first, then other spellings of it, and then a single slot.
@@ -39,6 +40,7 @@ def parse_names(poll: Poll, typed: Mapping[str, str], now_ms: float) -> slot_nam
     # People also choose a slot by typing its text, so no two may read alike, even in another
     # spelling. Shifts can share a name, as their dates differ.
     labels = slot_names.labels_with(poll, names)
+    # ``match_key`` is equal for texts that differ only in case or in their Unicode spelling.
     if names and len({match_key(parse_line(label)) for label in labels}) < len(labels):
         raise ApiError("usage", N_("Two options are the same."))
     return names
@@ -55,6 +57,7 @@ def check_added(tally: Tally, renamed: Poll, new: Poll) -> None:
     # A new slot with that label would be shown under the correction.
     used_labels = {*slot_names.signed_labels(renamed), *(tally.correction or tally.poll.text).names}
     for label, name in zip(new.options, slot_names.names_of(new), strict=True):
+        # A label in ``renamed.options`` is that of a present slot as it is shown, and so not added.
         if label in used_labels and label not in renamed.options:
             problem = N_("“{text}” was the name of another slot.", text=name or label)
             raise ApiError("usage", problem, N_("Add it with another name, and then correct that."))

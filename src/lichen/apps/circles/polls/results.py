@@ -13,6 +13,11 @@ others do. A *copy* was passed down by a wider circle (it has an ``origin``), to
 A *close* ends a poll. The poll is ``REPORTED`` while some messages to check its close are missing
 here. A *correction* rewords a poll, and a *version* replaces it with other options or another
 asker.
+
+A poll is ``OPEN`` until it has a close, even after its deadline. Its *electorate* is the circle's
+members and rules at the close, or at present while it is open; None outside circles.
+``rules.voter_of`` gives the feed itself for somebody who answers as a person, the id of their
+circle for a delegate who answers for its seat, and None for a non-member.
 """
 
 from collections import Counter
@@ -59,6 +64,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     own_answer = queries.own_answer(tally, peer.id)
     begun = rota.begun(poll, now_ms)
     ended = rota.ended(poll, now_ms)
+    # An answer's ``unseen`` are the dates that were added to the poll after it.
     unseen = Counter(index for answer in tally.count.answers for index in answer.unseen)
     counts_by_host = peer.circles.count_by_host(
         [answer.statement for answer in tally.count.answers]
@@ -171,7 +177,9 @@ def _unanswered(tally: Tally, dropped: list[SignedAnswer]) -> list[FeedId]:
     # should answer again.
     if tally.circle and tally.state != OPEN:
         answered.update(tally.circle.newest_key(answer.author) for answer in dropped)
-    # No answer is expected of those who came after the deadline, or who have left.
+    # No answer is expected of those who came after the deadline, or who have left. The new key of
+    # an earlier member does not count as a newcomer. A leaver is among the electors until the
+    # steward has recorded the leave.
     unasked = new_people_after(tally.circle, poll.deadline_ms)
     if tally.state == OPEN:
         unasked.update(unrecorded_leaves(tally.circle))
@@ -210,6 +218,7 @@ def _if_chosen(
 
     None stands for no step. The list is empty for a pledge of amounts, and for other kinds of poll.
     """
+    # A pledge of amounts is one with a ``unit``, such as "EUR".
     if not tally.poll.kind.traits.has_steps or tally.poll.unit:
         return []
     would_count = refusal is None and _takes_pledges(tally, now_ms)
@@ -226,8 +235,11 @@ def _answer_rows(peer: Peer, tally: Tally, dropped: list[SignedAnswer]) -> list[
     circle = tally.circle
     # If the wider circle has closed without this copy's totals, none of its answers was counted.
     counted = set() if seats.is_left_out(peer, tally) else {*map(essence_of, tally.count.answers)}
+    # The acting answers take part in a pledge at the step that is met, or would be so far. The
+    # *essence* of an answer is its author, guest and vote, so a changed reason does not matter.
     acting = {*map(essence_of, queries.acting_answers(tally))}
     last_by_person = _last_answers(tally, peer.id, dropped)
+    # These are the counted answers that their authors have changed or withdrawn too late.
     superseded = {
         _person_of(answer): answer
         for answer in tally.count.answers
@@ -283,6 +295,7 @@ def _last_answers(
 ) -> dict[tuple[FeedId, str], SignedAnswer]:
     """Return the last answer, even a withdrawal, of each person who may get a row."""
     voters = {answer.author for answer in (*tally.count.answers, *tally.latest.answers)}
+    # A rota's count also has former members, for their past shifts. They are added below.
     if tally.poll.starts and tally.circle:
         voters.intersection_update(tally.circle.members)
     # A withdrawal is in neither count, so the members are added. So is the owner, who sees their
@@ -296,6 +309,7 @@ def _last_answers(
         # they are cut down to these, and not as they were signed.
         last_by_person |= {_person_of(answer): answer for answer in tally.latest.answers}
     for answer in dropped:
+        # A dropped answer gets a row only if its person has none yet.
         last_by_person.setdefault(_person_of(answer), replace(answer, reason=""))
     return last_by_person
 

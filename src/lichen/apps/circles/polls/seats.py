@@ -10,6 +10,11 @@ one, which has a ``group``.
 This module also has ``refusal_of``, the whole reason why the *owner* of this peer cannot answer any
 poll. That involves *continuations*, the new circles with which a deputy carries on an old one and
 asks its open polls again. Removing that deputy for good *undoes* a continuation.
+
+``peer.circles.get`` returns None for a circle that is not stored here. ``is_overdue(poll, time)``
+says whether the deadline is before that time, so with ``HEAD_START_MS`` added it says that it is
+too late for a copy. A poll is ``OPEN`` until it has a *close*, which lists the counted answers, and
+``CHECKED`` once these are here and give its totals.
 """
 
 from collections.abc import Iterator
@@ -34,14 +39,17 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> Refusal | None:
     """
     if tally.circle is not None and is_excluded(peer, tally.circle):
         return "excluded"
+    # A void poll was still open when its circle, a continuation, was undone.
     if queries.is_void(peer, tally):
         return "undone"
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
+    # This code means that the poll counts people and the owner is a delegate, who only reports.
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
     # A newcomer to a continuation is no member of the old circle, but can answer the new poll.
     if refusal == "not-a-member" and queries.asked_again(peer, tally):
         return "asked-again"
+    # The last reason is that the owner's answer to another copy may count there.
     return refusal or street_refusal(peer, tally) or queries.answered_elsewhere(peer, tally)
 
 
@@ -58,8 +66,13 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
         return None
     if is_undone(peer, tally.circle):
         return "undone"
+    # ``voter_of`` gives the child's id if the owner answers for its seat, which is so in a
+    # proposal, a choice and a poll that counts people. Otherwise it gives the owner's id, or None
+    # for a non-member.
     is_for_seat = rules.voter_of(tally.poll, tally.circle, peer.id) not in (None, peer.id)
     child = peer.circles.get(tally.circle.seats[peer.id]) if is_for_seat else None
+    # ``is_here`` covers the child's whole street, and is False after a leave, a removal or the
+    # replacement of the key.
     if child is not None and not peer.circles.community(child).is_here(peer.id):
         return "seat-left"
     if queries.asked_again(peer, tally):
@@ -82,6 +95,7 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
     if tally.circle is None or not tally.poll.counts_people:
         return []
     seats = tally.circle.seats
+    # Contesting the other delegate's totals, or saying that nobody answered, counts as a report.
     reported_ids = {
         child_id for feed, child_id in seats.items() if copies.has_reported(tally, feed, child_id)
     }
@@ -129,6 +143,8 @@ def is_left_out(peer: Peer, copy: Tally) -> bool:
     if copy.poll.origin is None or not copy.count.answers:
         return False
     parent = queries.parent_poll(peer, copy)
+    # Before the close is checked, the parent's count may lack a report only because it has not
+    # arrived.
     if parent is not None and parent.state == CHECKED and is_missing_in(parent, copy):
         return True
     # The parent need not be stored here. The steward who relayed its verdict says so too.
@@ -140,6 +156,7 @@ def is_missing_in(parent: Tally, copy: Tally) -> bool:
 
     It also does if the parent is itself a copy, whose totals were left out further up.
     """
+    # The *outcome* of a copy is the message in which its steward relays the wider circle's verdict.
     is_lost = parent.poll.origin is not None and parent.outcome and parent.outcome.is_left_out
     return bool(is_lost) or not copies.has_totals_of(parent, copy.poll.circle)
 
@@ -183,6 +200,7 @@ def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -
     asked_ids = {copy.poll.circle for copy in queries.copies_of(peer, tally.poll)}
     if child is not None and not peer.circles.community(child).is_here(peer.id):
         return "seat-left"
+    # A child that is not stored here may have a copy, so nothing more exact can be said.
     if child is None or child.id in asked_ids:
         return "delegate"
     if tally.state != OPEN:

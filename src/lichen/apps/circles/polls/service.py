@@ -30,6 +30,8 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
     await folded(peer)
 
     def read() -> list[api.PollSummary]:
+        # Without a circle, the list has the polls of the owner's circles, groups and conversations,
+        # and those that the owner has asked or answered.
         if circle is None:
             tallies = lists.concerning_owner(peer, list_name, now_ms)
         else:
@@ -50,6 +52,7 @@ async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
     tally = await queries.open_tally(peer, request.id)
     now_ms = actions.now_ms()
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
+    # The duty is ``CLOSE`` if the poll is overdue, and the owner is the one to end it.
     if details.duty != queries.CLOSE:
         return details
     # The owner has to close the poll, and so learns whose answers may be lacking. ``missing`` could

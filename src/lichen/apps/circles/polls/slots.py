@@ -42,7 +42,9 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
         chosen = {*parse_choices(poll, request.choices, now)}
         # A slot that the owner had with an old key, or in an earlier circle, does not count here.
         # Home offers it under "Keep my answers" until they have had it here. So it is taken first,
-        # and then freed. The tally is read again to include that answer.
+        # and then freed. The tally is read again to include that answer. ``keep_slots`` returns the
+        # ids of what it has published, which is nothing unless one of the chosen slots is on offer
+        # there.
         kept_ids = [] if request.guest else await keep_slots(peer, tally, chosen, now)
         if kept_ids:
             tally = await queries.open_tally(peer, request.id)
@@ -53,6 +55,7 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
         if last_answer is None or not freed:
             return api.Done(poll.key, kept_ids)
         check_not_begun(poll, freed)
+        # The vote is None, which is a withdrawal, if no slot remains.
         vote = rota.vote_for(poll, held - freed, last_answer, now)
         # ``saw`` names the wording that was answered. It stays, since giving up a slot does not
         # answer a newer correction.

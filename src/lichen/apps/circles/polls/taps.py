@@ -58,6 +58,7 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
     async with peer.lock("circles.tap"):
         tally = await queries.open_tally(peer, tap.key)
         poll = tally.poll
+        # The poll itself was withdrawn. This comes first, so that giving up a slot is refused too.
         if tally.withdrawal is not None:
             raise ApiError("refused", CANNOT_ANSWER["withdrawn"])
         if tap.drop is not None:
@@ -74,7 +75,9 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
                     assert_never(poll.kind)
         # The tap must be on the present options and wording. Otherwise its index could mean another
         # date, or the owner would answer a text that they have not seen. Giving up a pledge or a
-        # slot, above, agrees to nothing, and is spared this check.
+        # slot, above, agrees to nothing, and is spared this check. ``seen`` is the version that the
+        # card showed, and ``poll`` the current one. A version that only has a new asker has the
+        # same options, and passes.
         seen = tally.versions.get(tap.key, poll)
         if not seen.has_options_of(poll) or tap.saw != (tally.correction_key or ""):
             raise ApiError("refused", CHANGED)
