@@ -88,7 +88,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     left_out_authors = _left_out_authors(peer, network)
     # These skip the filter below: they wait for the owner's decision for as long as they are open.
     requests = [request for circle in circles for request in _poster_requests(peer, circle)]
-    # ``STALE_MS`` is the 30 days. A reminder is dated in the future, and so passes too.
+    # ``STALE_MS`` is the 30 days. A reminder that is dated in the future passes too.
     return requests + [
         _item(row)
         for row in rows

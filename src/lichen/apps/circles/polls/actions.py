@@ -164,7 +164,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     # The new poll stands alone: it is no copy, and no version that would take the answers over.
     poll = replace(poll, origin=None, replaces=None)
 
-    # With ``is_needed``, an invalid zone on this computer is an error, instead of meaning UTC.
+    # With ``is_needed``, an invalid ``TZ`` variable is an error, instead of meaning UTC.
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     # Unless a deadline is typed, an open sign-up without shifts takes its own to another circle.
     # Any other open poll that moves does so if that is later than the default, so that the move
@@ -247,8 +247,8 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         if guest and not poll.kind.traits.takes_guests:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last_answer)
-        # With ``ask_back``, the caller wants to have such an amount confirmed before it is
-        # published.
+        # With ``ask_back``, an amount that would complete a pledge raises CompletingError, so that
+        # the caller can have it confirmed first.
         if request.ask_back and vote is not None:
             _check_not_completing(tally, peer.id, vote)
         if poll.starts:

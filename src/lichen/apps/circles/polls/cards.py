@@ -233,8 +233,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         if len(rows) <= ROWS_MAX:
             return rows
         ranked = sorted(rows, key=self._rank)
-        # A card that hides the owner's answer invites a second one, so one own option is added. A
-        # shift that has begun is passed over for that row, as it cannot be given up.
+        # A card that hides the owner's answer invites a second one, so one own option is added,
+        # but not a shift that has begun.
         begun = {index for index, option in enumerate(self.poll.options) if option.has_begun}
         own_rows = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
         indexes = [row.index for row in ranked[:CUT_ROWS] + own_rows[:1]]
@@ -258,7 +258,7 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     def is_idle_veto(self, choices: Collection[int]) -> bool:
         """Return whether an answer is a veto that counts as disagreeing, and so has no row."""
-        # ``VETO`` is the index of a proposal's last option, so fewer rows mean that it has none.
+        # ``VETO`` is the index of a proposal's last option, so with fewer rows the veto has none.
         return self.poll.kind.traits.has_pass_rule and VETO in choices and len(self.rows) <= VETO
 
     def wording(self, words: Words, now_s: float) -> Wording:
@@ -482,7 +482,7 @@ def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
     if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
     # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it. It
-    # is *reached* while it has enough for its highest step, even before the close.
+    # is *reached* while it has no verdict yet, but enough for its highest step.
     is_relied_on = poll.is_reached or poll.verdict is not None
     # With a ``unit``, a tap on the own step sends the typed amount, which is how that is changed.
     is_revocable = poll.kind.traits.has_steps and not poll.unit and not is_relied_on

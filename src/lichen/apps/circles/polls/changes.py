@@ -159,7 +159,7 @@ async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
         if tally.withdrawal is not None:
             return api.Done(tally.poll.key, [])
         _check(tally, peer.id, WITHDRAW)
-        # Only the steward gets past the check with the poll of somebody else, who must have left.
+        # With somebody else's poll, the check passes only for the steward, if the asker has left.
         if tally.circle is not None and tally.poll.asker != peer.id:
             await _record_departure(peer, tally.circle.id, tally.poll.asker)
         return await publish_about(peer, tally.poll, content.encode_withdrawal(tally.poll))
@@ -301,7 +301,7 @@ def _new_names(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float
 
 
 def _zone_for(request: api.ChangePoll) -> Zone:
-    # With ``is_needed``, an invalid zone on this computer is an error, instead of meaning UTC.
+    # With ``is_needed``, an invalid ``TZ`` variable is an error, instead of meaning UTC.
     return parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
 
 

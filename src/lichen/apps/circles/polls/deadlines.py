@@ -9,8 +9,8 @@ A *host* runs the peers of other members on one computer. They all have one cloc
 nothing to each other.
 
 ``is_overdue(poll, time)`` says whether the poll's deadline is before that time, and is False if it
-has none. The *closer* is who may end a poll with a *close*, and its ``electors`` are the members of
-its circle or conversation.
+has none. The *closer* is who may end a poll with a *close*. A poll's ``electors`` are the members
+of its circle or conversation.
 """
 
 from collections.abc import Sequence

@@ -89,7 +89,7 @@ def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
 def _omission_steps(peer: Peer, tally: Tally) -> Iterator[Step]:
     """Yield the step by which the closer confirms withdrawn answers."""
     # ``to_omit`` maps each person who has withdrawn or lost their vote to the sequence of their
-    # last answer. That is part of the name, so that a later withdrawal makes a new step.
+    # last timely vote. That is part of the name, so that withdrawing a later vote makes a new step.
     if tally.closer == peer.id and tally.state == OPEN and (answers := copies.to_omit(tally)):
         duty = _duty_about(N_("Confirm that an answer is withdrawn"), tally)
         yield Step(f"omit {tally.poll.key} {answers}", duty, partial(_omit, peer, tally.poll.key))

@@ -113,8 +113,7 @@ def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tall
             takers = [
                 answer.statement for answer in tally.latest.answers if slot in rota.slots_of(answer)
             ]
-            # A slot can need several people. While it has a free place, the owner can still keep
-            # it.
+            # A slot can need several people. It is not lost while it has a free place.
             if takers and not free_places[slot]:
                 yield tally, slot, max(takers, key=lambda statement: statement.received_no)
 

@@ -27,7 +27,7 @@ gives the id of an open poll's repetition, and ``queries.originals`` a poll's or
 original of that, and so on. ``tally.count`` has the answers that count, ``tally.latest``
 everybody's latest however late, and ``tally.messages.answers`` all, including withdrawals, which
 have no ``vote``. ``replaced`` maps old keys to new ones: in a circle by its own minutes, and in a
-community by those of the whole street.
+community by those of the whole street and of the circles that it continues.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -112,7 +112,7 @@ def _is_left_over(tally: Tally, own_id: FeedId) -> bool:
 def _shortfall_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     """Yield that a met pledge has fallen short, for its asker and for those who are still in it."""
     # The causes are the later answers and the departures by which people dropped out before doing
-    # their part. There are none while enough are left. The last to arrive is told.
+    # their part. There are none while enough are left. The event names the last to arrive.
     cause = max(
         pledges.shortfall_causes(tally), key=lambda statement: statement.received_no, default=None
     )

@@ -91,8 +91,8 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
     if not queries.is_in_order(tally):
         yield Note("outsider" if tally.circle else "no-circle", [poll.asker])
     # If the poll needs a steward who is gone, that note takes the place of "waiting". A copy can
-    # have the wider circle's verdict while it is still open, and then gets no such note. There is
-    # no closer for a sign-up, a task, a withdrawn poll, or one whose asker would close it but has
+    # have the wider circle's verdict while it is still open, and is then not "waiting". There is no
+    # closer for a sign-up, a task, a withdrawn poll, or one whose asker would close it but has
     # left.
     if vacancy := _vacancy_notes(peer, tally):
         yield from vacancy

@@ -15,7 +15,9 @@ here. A *correction* rewords a poll, and a *version* replaces it with other opti
 asker.
 
 A poll is ``OPEN`` until it has a close, even after its deadline. Its *electorate* is the circle's
-members and rules at the close, or at present while it is open; None outside circles.
+members and rules at the close, or at present while it is open. It is None outside circles, and
+while the minutes that record these are missing here.
+
 ``rules.voter_of`` gives the feed itself for somebody who answers as a person, the id of their
 circle for a delegate who answers for its seat, and None for a non-member.
 """

@@ -66,7 +66,7 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
         return None
     if is_undone(peer, tally.circle):
         return "undone"
-    # ``voter_of`` gives the child's id if the owner answers for its seat, which is so in a
+    # ``voter_of`` gives the child's id if the owner answers for its seat, as a delegate does in a
     # proposal, a choice and a poll that counts people. Otherwise it gives the owner's id, or None
     # for a non-member.
     is_for_seat = rules.voter_of(tally.poll, tally.circle, peer.id) not in (None, peer.id)
@@ -143,8 +143,8 @@ def is_left_out(peer: Peer, copy: Tally) -> bool:
     if copy.poll.origin is None or not copy.count.answers:
         return False
     parent = queries.parent_poll(peer, copy)
-    # Before the close is checked, the parent's count may lack a report only because it has not
-    # arrived.
+    # Before the close is checked, the parent's count may lack a report that the close lists, but
+    # that has not arrived here.
     if parent is not None and parent.state == CHECKED and is_missing_in(parent, copy):
         return True
     # The parent need not be stored here. The steward who relayed its verdict says so too.
