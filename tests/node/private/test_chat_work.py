@@ -9,7 +9,7 @@ import pytest
 from hosts import open_street
 
 from lichen.apps.circles.view import duty_basis
-from lichen.apps.market import syncing
+from lichen.apps.market import replication
 from lichen.feed.identity import generate_identity
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime.circle_feeds import CircleFeeds
@@ -54,11 +54,11 @@ async def settle(service: Service) -> None:
 async def test_only_a_change_of_members_has_them_read_again(
     open_peer: Any, readings: Counter[str], monkeypatch: pytest.MonkeyPatch, size: int
 ) -> None:
-    monkeypatch.setattr(syncing, "REFRESH_S", float("inf"))
+    monkeypatch.setattr(replication, "REFRESH_S", float("inf"))
     async with open_peer("ada") as ada:
         group = await ada.groups.create(feeds=PEOPLE[:size])
         await settle(ada)
-        accounts = syncing._inputs_version(ada.peer_for("market"))
+        accounts = replication._inputs_version(ada.peer_for("market"))
         readings.clear()
         for content in (
             {"type": "post", "text": "Hello"},
@@ -68,7 +68,7 @@ async def test_only_a_change_of_members_has_them_read_again(
             await ada.groups.publish(content, group.id)
             await settle(ada)
         assert not readings
-        assert syncing._inputs_version(ada.peer_for("market")) == accounts
+        assert replication._inputs_version(ada.peer_for("market")) == accounts
         await ada.groups.invite(group.id, [NEWCOMER])
         await settle(ada)
         assert readings.keys() == {"groups", "circles"}

@@ -121,7 +121,7 @@ def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
 @asynccontextmanager
 async def _work(peer: Peer) -> AsyncIterator[None]:
     """While the peer runs, do in the background what ``_on_sync`` does once."""
-    async with _syncing.replicate_while_running(peer), _reads.tell_while_running(peer):
+    async with _replication.replicate_while_running(peer), _reads.tell_while_running(peer):
         yield
 
 
@@ -131,14 +131,14 @@ async def _on_sync(peer: Peer) -> object:
     The announcement goes to each circle in which a bill waits for it, since the owner's share does
     not count before. ``lichen sync`` starts no ``_work``, and calls this until the result repeats.
     """
-    return await _syncing.request_feeds(peer), await _reads.tell_on_sync(peer)
+    return await _replication.request_feeds(peer), await _reads.tell_on_sync(peer)
 
 
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
 _WATCHES = later(lambda: tuple(chain(*_import_all("pages:WATCHES", _WATCHED_PARTS))))
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
 _add_expenses = later("lichen.apps.market.circle_part:add_expenses_to_home")
-_syncing = later("lichen.apps.market.syncing")
+_replication = later("lichen.apps.market.replication")
 _reads = later("lichen.apps.market.expenses.reads")
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)

@@ -16,7 +16,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.apps.market.accounts.queries import PAGE_ENTRIES
 from lichen.apps.market.matters import open_in_group
-from lichen.apps.market.syncing import request_feeds
+from lichen.apps.market.replication import request_feeds
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of

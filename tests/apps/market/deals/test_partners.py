@@ -5,7 +5,7 @@ from typing import Any
 
 from circle_scenes import until
 
-from lichen.apps.market import syncing
+from lichen.apps.market import replication
 from lichen.apps.market.deals.partners import LAST_STEP_MS, partners_of
 from lichen.sdk.testing import RunningPeer, peers
 
@@ -20,7 +20,7 @@ def state(peer: RunningPeer, deal: str) -> Any:
 
 
 def test_a_loan_syncs_until_it_is_returned(monkeypatch: Any) -> None:
-    monkeypatch.setattr(syncing, "POLL_S", 0.05)
+    monkeypatch.setattr(replication, "POLL_S", 0.05)
     with peers(2) as (ana, ben):
         offer = {"type": "market/offer", "side": "have", "title": "Ladder", "way": "lend"}
         key = ana.publish({**offer, "expires": 9e12}).key

@@ -6,7 +6,7 @@ balances. A *gap* is a warning about that, or about somebody who has left with a
 blocked person often never receives it. They notice only a confirmation whose entry is missing, or
 an answer that never comes.
 
-``market/syncing.py`` asks for the feeds that open balances need, which prevents some gaps.
+``market/replication.py`` asks for the feeds that open balances need, which prevents some gaps.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
 """The people with whom the owner has an open deal, and so keeps syncing.
 
-``market/syncing.py`` has their feeds replicated. Otherwise a loan would stop syncing when, for
+``market/replication.py`` has their feeds replicated. Otherwise a loan would stop syncing when, for
 example, the borrower is removed from the circle that both were in.
 """
 

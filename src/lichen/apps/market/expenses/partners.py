@@ -3,7 +3,7 @@
 A private circle lives in an encrypted *group*. The people in a group replicate each other, also
 after one of them has become a *leaver* by leaving its circle. Whoever leaves the group too stops
 fetching the members' feeds and can no longer write there, but still has the key to read a repayment
-that a member enters. So ``market/syncing.py`` asks replication for the feeds named here.
+that a member enters. So ``market/replication.py`` asks replication for the feeds named here.
 """
 
 from lichen.apps.market.expenses.view import has_expenses
