@@ -126,7 +126,8 @@ class EventIndex:
                 }
                 if not senders[feed]:
                     del senders[feed]
-            self._senders, self._changed_senders = senders, set()
+            self._senders = senders
+            self._changed_senders = set()
         return Snapshot(
             {kind: self._listed[False, kind] for kind in KINDS},
             {kind: self._listed[True, kind] for kind in KINDS},
