@@ -157,8 +157,7 @@ async def _ask_apps(peer: Peer) -> dict[str, list[ActivityItem]]:
 
 def _newest_items(items: Sequence[ActivityItem], hidden: Container[FeedId]) -> list[ActivityItem]:
     """Return an app's newest updates and requests, without requests that are private messages."""
-    # Activity lists no private messages. Those of unknown people reach Requests through
-    # ``requests_of_apps``.
+    # The private messages of unknown people reach Requests through ``requests_of_apps``.
     requests = [
         item
         for item in items

@@ -120,7 +120,7 @@ def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     if not poll.kind.traits.has_dates or chosen is None or is_conversation:
         return None
     # A third person's gathering does not end the offer. So the asker can still make their own, the
-    # only one in which those who said yes count as going.
+    # only one in which those who said yes are expected.
     if any(gathering.author in (poll.asker, peer.id) for gathering in _gatherings_of(peer, tally)):
         return None
     fields: dict[str, str] = {"poll": poll.key}

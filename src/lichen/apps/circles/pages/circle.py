@@ -125,8 +125,7 @@ async def watch_page(visit: Visit) -> JsonValue:
 def _page_version(version: str, agenda: Agenda, parts: list[Shown], others: list[Other]) -> str:
     """Combine the version of all circles and polls with what else an open page shows.
 
-    The part with ``is_talk`` is the chat's row. It is left out, so a chat message does not change
-    this version, and the watch need not run for one (``ignores_chat``).
+    The part with ``is_talk`` is the chat's row. It is left out.
     """
     versions = [part.data.get("version") for part in parts if not part.data.get("is_talk")]
     return digest_of([version, agenda.news, versions, [other.waiting for other in others]])

@@ -183,8 +183,8 @@ def _quiet_links(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummar
 def _listed_polls(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
     """Return the polls to list, by circle id (None outside circles), the nearest deadline first.
 
-    An answer changes no order. Requests, which are polls that strangers have sent outside the
-    owner's circles and groups, are left out.
+    An answer changes no order. Requests, which are polls that strangers have sent unasked, are left
+    out.
     """
     hidden = network_of(peer, peer.id).hidden
     polls_by_circle: dict[MsgId | None, list[Listed]] = {}

@@ -230,7 +230,7 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
 
 
 async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
-    """Publish the owner's answer, unless it is the same as before. The poll counts as read.
+    """Publish the owner's answer, unless that would change nothing. The poll counts as read.
 
     Besides choosing options, a request can ``withdraw`` the answer, say that a pledge is ``done``,
     or, from a delegate, ``contest`` the report of the seat's other delegate.

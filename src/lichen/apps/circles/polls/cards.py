@@ -492,7 +492,7 @@ def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
 def _winners(tally: Tally) -> Collection[int]:
     """Return the winning options, or the one with which the asker has settled their tie.
 
-    A *verdict* is the result that the close gives. Until there is one, no option wins.
+    A *verdict* is the poll's decision. Until there is one, no option wins.
     """
     if tally.settled is not None:
         return (tally.settled,)

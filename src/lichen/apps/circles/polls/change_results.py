@@ -37,8 +37,8 @@ def seen_correction_row(tally: Tally) -> api.TextRow | None:
 
     In a proposal, a choice or a pledge, the original wording is what is decided, so that an asker
     cannot change what people have agreed to. The correction is shown instead only while every
-    answer is known to have been given to it. Other kinds of poll give None, since their
-    ``tally.text`` is the corrected wording already.
+    answer, except the corrector's own, is known to have been given to it. Other kinds of poll give
+    None, since their ``tally.text`` is the corrected wording already.
     """
     # ``shown_text`` is the wording that people see, and ``text`` the API's ``title`` and ``body``.
     if tally.correction is None or tally.shown_text.reads_like(tally.text):
