@@ -205,8 +205,8 @@ class Tally(Hidden, frozen=True, kw_only=True):
     def shown_text(self) -> Text:
         """Return the wording under which people see the poll.
 
-        Unlike ``text``, it is the correction in any kind of poll, as long as everybody but its
-        writer is known to have answered that wording.
+        Unlike ``text``, it is the correction in any kind of poll, as long as every answer but its
+        writer's is known to be to that wording.
         """
         if self.correction is not None and self._have_all_seen(self.correction):
             return self.correction

@@ -380,7 +380,7 @@ async def _merge_commit(peer: Peer, issue: Issue, comparison: pulls.Comparison, 
         raise ApiError("refused", message, hint)
     # The commit is published, so it must not carry a name that the user has only given privately.
     name = (await peer.faces([peer.id]))[peer.id].public_name or ""
-    # Git refuses an empty name, and some that are only punctuation, such as "...".
+    # Git refuses an empty name, and some that are only punctuation.
     person = {
         "NAME": name if any(map(str.isalnum, name)) else peer.id[:9],
         "EMAIL": f"{segment_of(peer.id)}@ssb.invalid",

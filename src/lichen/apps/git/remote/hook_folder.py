@@ -5,8 +5,7 @@ data folder. Two shell scripts take part: ``proc-receive`` hands the push to the
 ``update`` refuses any ref that has bypassed it.
 
 Git ignores a hook that it may not run, and without ``proc-receive`` it rejects the push. The data
-folder can be on a ``noexec`` mount, so the hooks are installed with Lichen's code, which has to be
-on a mount that allows programs.
+folder can be on a ``noexec`` mount, so the hooks are installed with Lichen's code.
 """
 
 import os
