@@ -81,8 +81,9 @@ def settle_up(
             if unsettled[sharer]:
                 pay_most(sharer, payer)
 
-    # Of a debtor and a creditor who remain, neither has paid a bill for the other. They are paired
-    # in the order of their ids. On a Counter, + keeps the balances above zero, and - those below.
+    # Of a debtor and a creditor who remain, neither is a sharer in the other's turns. They are
+    # paired in the order of their ids. On a Counter, + keeps the balances above zero, and - those
+    # below.
     creditors = sorted(+unsettled)
     for debtor in sorted(-unsettled):
         for creditor in creditors:

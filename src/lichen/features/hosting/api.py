@@ -98,7 +98,7 @@ class MemberRow(Record, Hidden, frozen=True):
     """``asking``, ``refused``, ``active``, ``unconfirmed``, ``stopped``, ``leaving``, ``left`` or
     ``removed``."""
     since: Number
-    """When they first asked, became hosted, began to leave or left, whichever was last."""
+    """When they first asked, withdrew, became hosted, began to leave or left, whichever is last."""
     used_bytes: int
     """The member's own messages, uploads and drafts. Their folder also holds what others wrote."""
     has_words: bool

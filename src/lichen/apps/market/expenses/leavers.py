@@ -5,8 +5,8 @@ Lichen signs no version of a bill that raises a leaver's debt, unless that leave
 
 A modified program could still sign such a version, and so can a member who has not heard of the
 departure yet. Such bills count, since balances must not depend on clocks. But ``charged_leavers``
-finds them, pages and Activity point them out to everybody, and any member can object for the
-leaver.
+finds them, pages and Activity point them out to everybody, and any member can object to a share
+that the leaver owes.
 
 Both functions compare a bill with what it was at the *departure*: the leaver's notice, or the entry
 in the circle's minutes that removed them. A *book* is a circle's bills and members, and

@@ -6,9 +6,9 @@ yet, check them, and ``publish``. The checks count drafts as every reader will, 
 dry run says exactly what publishing would do.
 
 The *owner* is this peer's user. A *leaver* has left the circle and might not see new bills, so no
-version of a bill is signed that raises their debt. Objections do not go through that check. A share
-counts only once both its person and the payer are in ``roster.updated``: their peers have published
-``reads``, which says that they can show expenses.
+version of a bill is signed that raises their debt, unless they are the owner. Objections do not go
+through that check. A share counts only once both its person and the payer are in
+``roster.updated``: their peers have published ``reads``, which says that they can show expenses.
 """
 
 import asyncio

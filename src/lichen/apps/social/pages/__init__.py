@@ -87,7 +87,7 @@ WATCHES = everyday(
     Watch("social.moved", moves.watch_moved),
     Watch("social.moves", moves.watch_moves),
     Watch("social.near", threads.watch_near),
-    # With ``ignores_chat``, it is not run again for a post, read mark or receipt in a chat.
+    # With ``ignores_chat``, it is not run again for chat messages among known people.
     Watch("social.parts", private_home.watch_parts, ignores_chat=True),
     Watch("social.replies", threads.watch_replies),
     Watch("social.unchecked", threads.watch_unchecked),

@@ -9,8 +9,8 @@ Home also has *parts*, sections that other apps supply. It leaves out *requests*
 strangers address to the owner unasked, which have a page of their own. A script that asks for a
 page as JSON, its *twin*, gets no parts.
 
-The ``watch_`` functions are queries that an open page repeats when the log has grown. Most
-return either a ``version``, at whose change the page reloads that section, or a ``text`` to show.
+The ``watch_`` functions are queries that an open page repeats. Most return either a ``version``, at
+whose change the page reloads that section, or a ``text`` to show.
 """
 
 import asyncio

@@ -2,8 +2,7 @@
 
 A host runs the peers of its members. After an absence it may ask whether it was restored on another
 computer, and after a restore whether anybody was removed from a circle since the backup. Until that
-is settled, members sign nothing, and the host nothing that the question concerns; see
-``hosting/hold.py``.
+is settled, signing is restricted for the host and its members; see ``hosting/hold.py``.
 """
 
 from lichen.api.client import OfflineClient
