@@ -3,7 +3,7 @@
 A *circle link* is a friend link that also names a circle. Its maker, the inviter, may be any
 member, but only the circle's *steward* admits people, by an entry in the *minutes*, the circle's
 record of its members. A private circle lives in a group with a shared key, and outsiders cannot
-write there. Other members give that key only to somebody who follows the group's *creator*, unless
+write there. With a link, that key goes only to somebody who follows the group's *creator*, unless
 the creator was removed for good. (In a public circle, the creator is the founder.) So after the
 link is used, both peers take these steps by themselves:
 

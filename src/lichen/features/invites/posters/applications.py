@@ -74,7 +74,7 @@ from lichen.words import N_
 PAUSE_S_MIN = 0.5
 """The time between the starts of two rounds. It doubles while nothing changes."""
 PAUSE_S_MAX = 15.0
-"""The longest such time. A helper holds its answer for longer, so no decision is missed."""
+"""The longest such time. A helper may hold its answer for longer."""
 DECLINED_PAUSE_S_MAX = 600.0
 """The longest such time after "declined" or "moved", which rarely change again."""
 STRAGGLERS_S = 2.0
@@ -541,7 +541,7 @@ class Applications(Part):
             with self._attempt(circle_id):
                 await self._enter(circle_id)
             # Publishing can become allowed without a new message, hence the retry. After a refusal
-            # nothing is published, and only new messages can change anything.
+            # nothing is published.
             await wait_at_most(None if application.circle.refusal else RETRY_S, checked.wait())
 
     async def _enter(self, circle_id: MsgId) -> None:

@@ -72,8 +72,7 @@ class RoomReturn:
     """Joins the rooms of posters again after a restore, as recovery words hold no addresses.
 
     The words bring back the owner's key, and other peers bring back the owner's messages. But the
-    list of joined rooms is lost, and newcomers reach a helper through the room. Without a restore,
-    an owner who is not in such a room has chosen that.
+    list of joined rooms is lost, and newcomers reach a helper through the room.
     """
 
     def __init__(self, service: Service) -> None:

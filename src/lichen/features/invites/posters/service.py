@@ -71,7 +71,7 @@ from lichen.words.words import DAY_S
 PEOPLE_PER_ENTRY = 10
 """How many people with the longest names fit into one entry of private minutes."""
 DECLINED_MAX = 5_000
-"""How many declined requests are remembered: more than ten full posters have.
+"""How many declined requests are remembered.
 
 Beyond that the oldest are forgotten, and would wait again if they are still open.
 """

@@ -60,7 +60,7 @@ def may_be_known(request: PosterRequestRow) -> bool:
     """Return whether somebody may be a member with a new identity, who would count twice.
 
     They say so (``was_here``), or their name looks like that of a present or former member
-    (``resembles``). The steward is then asked in whose place they come, before admitting them.
+    (``resembles``).
     """
     return request.was_here or bool(request.resembles)
 
