@@ -12,7 +12,7 @@ different messages at one position of it. *Rooms* and *pubs* are servers, and a 
 peers of its members.
 
 A ``Record`` sends its fields in camel case, None as null, and leaves out those that are ``UNSET``.
-A command sends a ``PathToWrite`` only if the running peer sees the same place at that path.
+A command refuses a ``PathToWrite`` if the running peer reports another place at that path.
 """
 
 from collections.abc import Mapping

@@ -193,7 +193,7 @@ class FolderImport:
             counts.percent = 100 * (start + len(batch)) // len(new_blobs)
             yield
         if new_blobs:
-            # ``adopt`` does not flush. This makes the new files durable, once for all of them.
+            # ``adopt`` does not flush the files' names. This does, once for all of them.
             await asyncio.to_thread(blobs.flush_names)
         counts.percent = 100
 

@@ -62,7 +62,7 @@ class Clock(msgspec.Struct, frozen=True):
     follow, -1 a block, and -2 neither any more.
     """
     blobs: list[BlobId] = []
-    """The blobs that the peer lacks, and that messages in the feeds that it wants link."""
+    """Blobs that the peer lacks, and that messages in the feeds that it wants link."""
 
 
 class Head(msgspec.Struct, frozen=True):

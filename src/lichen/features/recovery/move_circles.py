@@ -44,7 +44,7 @@ POLL_S = 0.05
 
 def may_publish(service: "Service") -> bool:
     """Return whether the own feed is neither paused, forked nor waiting for its newest messages."""
-    # ``CERTAIN`` has those reasons against signing that hold for any message.
+    # The reasons against signing in ``CERTAIN`` hold for any message.
     return service.gate.reason() not in CERTAIN
 
 

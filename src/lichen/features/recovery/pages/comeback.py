@@ -184,7 +184,7 @@ async def show_confirm(visit: OwnVisit) -> Answer:
         "backup": arrival.backup and {"path": arrival.backup, "at_s": arrival.created_ms / 1000},
         # The first candidate is the chosen backup.
         "others": arrival.candidates[1:],
-        # The page then says that another identity, which still waits for its messages, is given up.
+        # The page then says that the present identity is replaced.
         "is_replacing": visit.service.shell.is_guarded and feed != visit.peer.id,
         "restoring": await watch_restore(visit),
         "fault": pending.error,

@@ -45,7 +45,7 @@ class Comeback(msgspec.Struct, frozen=True):
     rooms: tuple[tuple[FeedId, str], ...]
     """The joined rooms, each with its name. A room is a server that connects its visitors."""
     is_hidden: bool
-    """This peer does not announce itself on the local network, so the page offers that.
+    """This peer does not announce itself on the local network, so the page may offer that.
 
     False with a proxy, with which the peer cannot announce itself.
     """
