@@ -91,7 +91,7 @@ class Entry(msgspec.Struct, eq=False):
     last_error: str | None = None
     trial: Trial = None
     is_owed: bool = False
-    """The peer gets the next turn: it has just come nearby, or a link with news broke."""
+    """The peer is due for a turn: it has just come nearby, or a link with news broke."""
     is_offered: bool = False
     is_pinned: bool = False
     """The user asked for this address in this run."""

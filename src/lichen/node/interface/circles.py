@@ -653,7 +653,7 @@ class Circles:
     def linked_replacements(self, circle: Circle) -> dict[FeedId, FeedId]:
         """Return who has used an own link that was made to replace a member, with that member.
 
-        A link counts until its user is admitted, or the owner's peer gives up waiting for that.
+        A link counts until its user is admitted, it is revoked, or the owner's peer gives up.
         """
         in_use = (link for link in self._friend_links(circle.id) if link.awaits)
         return {

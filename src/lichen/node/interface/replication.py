@@ -7,8 +7,8 @@ of those a few follows further. With ``peer.replication`` an app asks for more f
 not end another's.
 
 The other methods tell an app how far it can trust what is stored here. Before a circle's poll is
-closed automatically, for example, each member's feed must have been compared with another peer
-since the deadline, and a second clock must confirm the deadline, since the own one may be wrong.
+closed automatically, for example, each member's feed must normally have been compared with another
+peer since the deadline, and a second clock must confirm the deadline, as the own one may be wrong.
 
 A *host* runs the peers of several *members* in one process, and fetches and relays for all of
 them. On a member's peer, ``shell.host`` is the host's shell; on any other it is None. A feed is

@@ -75,8 +75,8 @@ class _Gate(LinkOwner):
 
     def ready(self, link: Link) -> None:
         # A link on loopback has proved the key. One on a Unix socket has no handshake, and so no
-        # ``peer``; the system is asked whose program it is. Where it cannot tell, only the
-        # folder's permissions keep other users out.
+        # ``peer``; the system is asked whose program it is. Where it cannot tell, only file
+        # permissions keep other users out.
         if link.peer == self._own_id or sockets.is_same_user(
             link.transport.get_extra_info("socket")
         ):
