@@ -26,7 +26,7 @@ PAGES = needing_circles(
     *poll_routes.PAGES,
 )
 _WATCHES = everyday(
-    # ``ignores_chat`` saves running a watch for chat messages, which cannot change its result.
+    # ``ignores_chat`` saves running a watch for chat messages.
     Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
     Watch("circles.page", circle.watch_page, ignores_chat=True),
