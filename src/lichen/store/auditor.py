@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from itertools import chain
 
+import apsw
 import msgspec
 
 from lichen.feed.content import was_checked_on_receipt
@@ -94,6 +95,10 @@ class AuditRegister:
     flushed, in this order: the log is flushed; the views drop the messages (by ``unfold``, or else
     by a rebuild); local.db records the sender and invalidates the saved clocks, as after any loss;
     the messages leave the log. The next audit finds whatever was left undone.
+
+    A truncation writes each page that it frees to a write-ahead log. If the disk has no space for
+    that, ``free_space`` empties those logs, and the feed is shortened from its end in several
+    truncations. Each leaves a valid feed, so the space for one message is enough.
     """
 
     def __init__(
@@ -105,7 +110,10 @@ class AuditRegister:
         submit: Callable[[Callable[[], None]], Future[None]],
         on_audit: Callable[[AuditNews], None],
         is_ingesting: Callable[[], bool],
+        *,
+        free_space: Callable[[], None],
     ) -> None:
+        self._free_space = free_space
         self._log = log
         self._writer = writer
         self._engine = engine
@@ -146,8 +154,23 @@ class AuditRegister:
         self._on_audit(ForgeryFound(piece.feed, sequence, piece.source))
 
     def _delete(self, feed: FeedId, sequence: int, source: FeedId | None) -> None:
-        if sequence > self._log.received(feed):
-            return
+        step_messages = self._log.received(feed) - sequence + 1
+        has_freed_space = False
+        while (last := self._log.received(feed)) >= max(sequence, 1):
+            try:
+                self._truncate(feed, max(sequence, last - step_messages + 1), source)
+            except apsw.FullError:
+                # Also before giving up, or the failed attempt would keep all space that it took.
+                self._free_space()
+                if has_freed_space:
+                    if step_messages == 1:
+                        raise
+                    step_messages //= 2
+                has_freed_space = True
+            else:
+                has_freed_space = False
+
+    def _truncate(self, feed: FeedId, sequence: int, source: FeedId | None) -> None:
         # The views and local.db will refer to messages by number. If a power cut could still lose
         # those messages, others would get their numbers.
         self._writer.flush()

@@ -13,7 +13,7 @@ import apsw
 
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
-from lichen.store.maintenance.files import VIEWS_FILE
+from lichen.store.maintenance.files import LOCAL_FILE, VIEWS_FILE
 from lichen.store.schema import checkpoint, connect
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system.files import enable_full_fsync
@@ -35,8 +35,10 @@ def disk_bytes(directory: Path) -> int:
 
 
 def empty_write_ahead_logs(directory: Path) -> None:
-    """Empty the write-ahead logs of log and views, which hold earlier versions of their pages."""
-    for path in filter(Path.exists, (directory / name for name in FILES)):
+    """Empty the write-ahead logs, which take disk space and hold earlier versions of pages."""
+    # The log goes last: its file may have to grow for own messages, into the space of the others.
+    names = (PRIVATE_FILE, VIEWS_FILE, LOCAL_FILE, LOG_FILE)
+    for path in filter(Path.exists, (directory / name for name in names)):
         with closing(_connect(path)) as db:
             _empty_write_ahead_log(db)
 

@@ -13,12 +13,13 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
 from lichen.store.errors import Unreadable, opening
-from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default, reset_guard
+from lichen.store.local import BEEPS_BY_DEFAULT, LOCAL_SCHEMA, reset_guard
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.maintenance.files import HOST_FOLDERS, LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
@@ -56,6 +57,9 @@ def stage_handover(directory: Path, handover: Handover, secret: bytes | None) ->
     """Commit a change durably. The caller holds the directory's lock. Raises ``OSError``."""
     incoming = directory / INCOMING_FOLDER
     make_folder(incoming)
+    # Without a backup's local.db the present one stays, whose default was the old identity's.
+    if not (incoming / LOCAL_FILE).exists():
+        handover = replace(handover, settings={BEEPS_BY_DEFAULT: None, **handover.settings})
     scratch = incoming / f"{_COMMIT_FILE}.new"
     for path, data in ((incoming / SECRET_FILE, secret), (scratch, msgspec.json.encode(handover))):
         remove_file(path)
@@ -131,7 +135,6 @@ def _bind(directory: Path, handover: Handover) -> None:
     delete_database(directory / PRIVATE_FILE)
     with closing(open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)) as local, durable(local):
         reset_guard(local, is_guarded=handover.is_guarded)
-        forget_beeps_default(local)
         local.execute("UPDATE run SET generation = generation + 1")  # invalidates saved clocks
         for name, value in handover.settings.items():
             local.execute("DELETE FROM settings WHERE name = ?", (name,))

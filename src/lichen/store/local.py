@@ -110,13 +110,9 @@ BEEPS_BY_DEFAULT = "beeps-by-default"
 """Set while the folder has the identity that was created in it, by a version that beeps.
 
 Such a peer beeps for its private circles unless its owner chooses otherwise. The owner of any other
-identity may rely on silence, and is asked first.
+identity may rely on silence, and is asked first. A backup and a move to a new identity keep the
+setting.
 """
-
-
-def forget_beeps_default(db: apsw.Connection) -> None:
-    """Make silence the default of a ``local.db`` that is restored or gets another identity."""
-    db.execute("DELETE FROM settings WHERE name = ?", (BEEPS_BY_DEFAULT,))
 
 
 def reset_guard(db: apsw.Connection, *, is_guarded: bool) -> None:

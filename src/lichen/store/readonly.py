@@ -104,6 +104,10 @@ class ReadOnlyStore(Store):
         """Refuse to publish: only the directory's holder knows the end of the own feed."""
         return _refused()
 
+    def empty_write_ahead_logs(self) -> Future[None]:
+        """Refuse to change the files of the directory's holder."""
+        return _refused()
+
     def follow_clock(self) -> None:
         """Do nothing: receive times were corrected when the log was opened."""
 

@@ -3,11 +3,18 @@
 Files are created private. ``application_id`` identifies the kind of file, ``user_version`` its
 format. An older format is migrated in one transaction; a newer one, or a foreign file, is refused
 and left untouched.
+
+A commit goes to the file's *write-ahead log*, and a *checkpoint* copies it into the file. Even a
+deletion needs space in that log, so a full disk must not prevent the checkpoint that empties it.
+Large writers therefore extend the file before they commit (``allocate_pages``), and checkpoints
+come sooner as the disk fills.
 """
 
 import os
+import shutil
 import threading
 import time
+from array import array
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -48,6 +55,10 @@ CHECKPOINT_BYTES = 32 * 1024 * 1024
 
 It is large, because a sync rewrites most index pages many times, and only the last is copied.
 """
+CHECKPOINT_BYTES_MIN = 64 * 1024
+"""A smaller write-ahead log is not worth a checkpoint, however full the disk is."""
+CHECKPOINT_FREE_SHARE = 1 / 8
+"""A write-ahead log with this share of the free disk space is due too: a folder has four."""
 CHECKPOINT_WAIT_MS_MAX = 500
 """How long a checkpoint waits for readers: longer than a page's query, shorter than a backup."""
 WARM_READERS = 2
@@ -143,7 +154,7 @@ def open_for_writing(
         db.pragma("synchronous", "normal")
         enable_full_fsync(db)
         db.pragma("cache_size", -WRITE_CACHE_KIB)
-        db.wal_autocheckpoint(CHECKPOINT_BYTES // db.pragma("page_size"))
+        _checkpoint_when_due(db, CHECKPOINT_BYTES)
         opened.pop_all()
     return db
 
@@ -154,7 +165,67 @@ def make_small(db: apsw.Connection) -> None:
     db.pragma("cache_spill", -WRITE_CACHE_KIB)  # a transaction still writes each page once
     db.pragma("cache_spill", "on")  # SQLite reads some numbers as "off"
     db.pragma("journal_size_limit", SMALL_CHECKPOINT_BYTES)
-    db.wal_autocheckpoint(SMALL_CHECKPOINT_BYTES // db.pragma("page_size"))
+    _checkpoint_when_due(db, SMALL_CHECKPOINT_BYTES)
+
+
+def _checkpoint_when_due(db: apsw.Connection, bytes_max: int) -> None:
+    """Checkpoint after the commit that brings the write-ahead log to a size, or crowds the disk."""
+    page_bytes = db.pragma("page_size")
+
+    def after_commit(db: apsw.Connection, _name: str, pages: int) -> int:
+        if pages * page_bytes >= bytes_max or _crowds_disk(db, pages * page_bytes):
+            _try_checkpoint(db)
+        return apsw.SQLITE_OK
+
+    db.set_wal_hook(after_commit)
+
+
+def _crowds_disk(db: apsw.Connection, log_bytes: int) -> bool:
+    """Return whether a write-ahead log of this size is too large for the free space of its disk."""
+    if log_bytes < CHECKPOINT_BYTES_MIN:
+        return False
+    try:
+        return log_bytes >= shutil.disk_usage(_path_of(db).parent).free * CHECKPOINT_FREE_SHARE
+    except OSError:  # the commit has succeeded in any case
+        return False
+
+
+def _path_of(db: apsw.Connection) -> Path:
+    """Return the path of an open file. Unlike ``db.filename``, it need not be UTF-8."""
+    name = db.execute("SELECT CAST(file AS BLOB) FROM pragma_database_list WHERE seq = 0").get
+    return Path(os.fsdecode(name))
+
+
+def _try_checkpoint(db: apsw.Connection) -> None:
+    """Checkpoint as far as readers and the disk allow, without waiting."""
+    with suppress(apsw.Error):  # the commit has succeeded in any case
+        checkpoint(db, "PASSIVE")
+
+
+def allocate_pages(db: apsw.Connection) -> None:
+    """Extend a file to the size that the open transaction gives it.
+
+    Raises ``apsw.FullError`` if the disk has no space for that.
+    """
+    page_bytes = db.pragma("page_size")
+    file_bytes = db.pragma("page_count") * page_bytes
+    # SQLite has to do it: closing another descriptor of the file would drop the locks on it.
+    # It follows the hint only while it has a chunk size.
+    _control_file(db, apsw.SQLITE_FCNTL_CHUNK_SIZE, array("i", [page_bytes]))
+    try:
+        _control_file(db, apsw.SQLITE_FCNTL_SIZE_HINT, array("q", [file_bytes]))
+    except apsw.IOError as error:
+        # SQLite has one error for a full disk and for a file system that cannot allocate ahead.
+        path = _path_of(db)
+        if shutil.disk_usage(path.parent).free < file_bytes - path.stat().st_size:
+            raise apsw.exception_for(apsw.SQLITE_FULL) from error
+    finally:
+        _control_file(db, apsw.SQLITE_FCNTL_CHUNK_SIZE, array("i", [0]))
+
+
+def _control_file(db: apsw.Connection, operation: int, argument: array[int]) -> None:
+    address, _length = argument.buffer_info()
+    db.file_control("main", operation, address)
 
 
 def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> None:
@@ -165,8 +236,9 @@ def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> 
     A commit that exceeds ``bytes_max`` by itself is part of a backlog, whose next commit writes
     most of its pages again. After such a commit, the limit is ``CHECKPOINT_BYTES``.
     """
-    backlog_pages_max = CHECKPOINT_BYTES // db.pragma("page_size")
-    pages_max = (bytes_max or CHECKPOINT_BYTES) // db.pragma("page_size")
+    page_bytes = db.pragma("page_size")
+    backlog_pages_max = CHECKPOINT_BYTES // page_bytes
+    pages_max = (bytes_max or CHECKPOINT_BYTES) // page_bytes
     tried_at = 0
     pages_before = 0
 
@@ -183,12 +255,14 @@ def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> 
                 tried_at = 0 if checkpoint(db, "RESTART") else pages
             pages_before = tried_at
             db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+        elif _crowds_disk(db, pages * page_bytes):
+            _try_checkpoint(db)
         return apsw.SQLITE_OK
 
     db.set_wal_hook(after_commit)
 
 
-def checkpoint(db: apsw.Connection, mode: Literal["RESTART", "TRUNCATE"]) -> bool:
+def checkpoint(db: apsw.Connection, mode: Literal["PASSIVE", "RESTART", "TRUNCATE"]) -> bool:
     """Copy the write-ahead log into its file; return False if readers prevented that.
 
     In older versions of apsw, ``wal_checkpoint`` holds the GIL while it waits for those readers.

@@ -185,6 +185,7 @@ class Store:
                 lambda job: store._submit_write(job, store._auditing),
                 on_audit or _drop_notice,
                 store.is_receiving,
+                free_space=store._empty_write_ahead_logs,
             )
             store._auditor = Auditor(store.log, formats, register, 1 if is_small else None)
             opened.callback(store._auditor.close)
@@ -360,18 +361,21 @@ class Store:
 
     def compact(self) -> Future[None]:
         """Return the free pages of log and views to the disk. Other writes wait meanwhile."""
-        return self._between_transactions(compact)
+
+        def work() -> None:
+            self._empty_write_ahead_logs()
+            self._folding.rebuild(())  # drops the tables of views that are no longer used
+            compact(self.directory)
+
+        return self._submit(work)
 
     def empty_write_ahead_logs(self) -> Future[None]:
         """Drop the earlier versions of pages, in which deleted messages are still readable."""
-        return self._between_transactions(empty_write_ahead_logs)
+        return self._submit(self._empty_write_ahead_logs)
 
-    def _between_transactions(self, change_files: Callable[[Path], None]) -> Future[None]:
-        def work() -> None:
-            self._folding.rebuild(())  # ends the open transactions of the views
-            change_files(self.directory)
-
-        return self._submit(work)
+    def _empty_write_ahead_logs(self) -> None:
+        self._folding.end_transactions()
+        empty_write_ahead_logs(self.directory)
 
     # Views
 

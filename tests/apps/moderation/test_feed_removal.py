@@ -12,6 +12,7 @@ from commanding import run_command
 
 from lichen.node.interface import storage
 from lichen.node.interface.paths import segment_of
+from lichen.node.interface.replication import held_blobs
 from lichen.node.runtime import feed_limit
 
 
@@ -180,3 +181,35 @@ def test_removed_text_is_in_no_file(
     if not is_small:
         monkeypatch.setattr(storage, "ALWAYS_COMPACT_BYTES_MAX", 0)
     visit(scene)
+
+
+def test_a_mirrored_feed_goes_with_its_files(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        bo = writer(2)
+        blobs = site.service.store.blobs
+        hers, shared = (blobs.add(bytes([n]) * 100, 1000) for n in range(2))
+        anna.write(type="post", text="", mentions=[{"link": hers}, {"link": shared}])
+        bo.write(type="post", text="", mentions=[{"link": shared}])
+        await site.receive(anna, bo)
+        await site.call("mirror.add", {"ids": [anna.id, bo.id]})
+        assert held_blobs(site.service.context) == {hers, shared}
+        assert (await site.call("moderation.previewRemoval", {"id": anna.id}))["files"] == 1
+        await site.call("moderation.remove", {"id": anna.id})
+        assert (blobs.size(hers), blobs.size(shared)) == (None, 100)
+
+    visit(scene)
+
+
+def test_no_removal_is_announced_if_the_block_is_refused(
+    visit: Any, writer: Any, tmp_path: Path
+) -> None:
+    anna = writer(1)
+    write_much(anna, 1)
+    visit(lambda site: site.receive(anna))
+    restored = tmp_path / "restored"
+    run_command(tmp_path / "site", "backup", str(tmp_path / "backup"), "--with-secret")
+    run_command(restored, "restore", str(tmp_path / "backup"))
+    ended = run_command(restored, "block", anna.id, "--private", "--remove", "--yes")
+    assert "Publishing is paused" in ended.stderr
+    assert "Removing" not in ended.stdout + ended.stderr

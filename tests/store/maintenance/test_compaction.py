@@ -10,8 +10,10 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.feed.message import FeedId
 from lichen.store import compaction
-from lichen.store.errors import StoreWriteFailed, Unreadable
+from lichen.store.errors import DISK_FULL, StoreWriteFailed, Unreadable
+from lichen.store.log import LogWriter
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
 from lichen.system.permissions import is_exposed
@@ -92,6 +94,37 @@ def test_without_disk_space_it_says_how_much_it_needs(
     with pytest.raises(StoreWriteFailed, match="disk full") as caught:
         store.compact().result(30)
     assert "needs 1 MiB" in caught.value.hint
+    assert (rows(store), store.trouble) == (kept, None)
+
+
+@pytest.mark.parametrize("steps", [0, 1, 3])
+def test_a_deletion_in_steps_can_be_interrupted(
+    peer: Any, author: Any, monkeypatch: pytest.MonkeyPatch, steps: int
+) -> None:
+    store = peer.open()
+    kept = rows(store)
+    large = author(9)
+    store.ingest(large.posts(64)).result(30)
+    cut = LogWriter.cut
+
+    def cut_what_fits(writer: LogWriter, feed: FeedId, sequence: int) -> None:
+        if store.log.received(feed) - sequence >= 8:
+            raise apsw.FullError
+        if store.log.cuts == steps_max:
+            raise apsw.IOError  # after the views have dropped this step's messages
+        cut(writer, feed, sequence)
+
+    monkeypatch.setattr(LogWriter, "cut", cut_what_fits)
+    steps_max: int | None = steps
+    with pytest.raises(StoreWriteFailed) as caught:
+        store.register.delete(large.id, 1).result(30)
+    assert caught.value.reason != DISK_FULL
+    store.close()
+    assert peer.check().damages == []
+    store = peer.open()
+    assert store.log.received(large.id) == 64 - 8 * steps
+    steps_max = None
+    store.register.delete(large.id, 1).result(30)
     assert (rows(store), store.trouble) == (kept, None)
 
 

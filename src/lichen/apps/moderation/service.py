@@ -124,6 +124,7 @@ async def block(peer: Peer, request: api.Block) -> Published:
 async def preview_block(peer: Peer, request: api.PreviewBlock) -> api.BlockPreview:
     """Return what a public block or a removal would affect."""
     feed = _other_feed(peer, request.id)
+    await peer.storage.free_space()  # or a full disk would keep the views from catching up
     await peer.private.folded()  # raises for a caller who may not read private data
     await peer.circles.folded()
     return await asyncio.to_thread(consequences.preview_block, peer, feed)
@@ -145,6 +146,7 @@ async def remove(peer: Peer, request: Remove) -> Space:
     feed = _other_feed(peer, request.id)
     if request.dry_run:
         raise ApiError("usage", N_("For a dry run, call moderation.previewRemoval."))
+    await peer.storage.free_space()  # the block has to fit on the disk
     # Without a block, peers would send the feed again. An existing block is left alone, so that a
     # private one does not become public, unless the request asks for a private one.
     if peer.relation(feed) != BLOCKS or request.private:

@@ -18,7 +18,7 @@ from lichen.store.log.times import (
     kept_times,
     received_ms,
 )
-from lichen.store.schema import Schema, durable, immediate
+from lichen.store.schema import Schema, allocate_pages, durable, immediate
 
 __all__ = ["LOG_SCHEMA", "RECEIVED_STEPS_PER_MS", "LogWriter", "is_possible"]
 
@@ -156,6 +156,9 @@ class LogWriter:
             self._write_stretches(feed_nos, stretches)
             if receipts:
                 write_receipts(self._db, receipts)
+            # Own messages may use the last space, since a block comes before a removal.
+            if not is_durable:
+                allocate_pages(self._db)
         if rows:
             self._last_ms = rows[-1][4]
         log._feed_nos.update(new_feeds)

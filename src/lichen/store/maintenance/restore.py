@@ -11,13 +11,12 @@ same for a room or a pub.
 
 import os
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
-from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import (
     COPIED_FILES,
@@ -55,7 +54,7 @@ from lichen.store.maintenance.servers import (
     prepare_restored_server,
 )
 from lichen.store.origin import ORIGIN_FILE, forget_origin
-from lichen.store.schema import delete_database, durable, open_for_writing
+from lichen.store.schema import delete_database
 from lichen.store.server_files import ROOM_FILE, SERVER_FILES
 from lichen.system.files import (
     flush_folder,
@@ -230,9 +229,6 @@ class Restore:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
-            # The owner may have chosen to be hidden after the backup was made.
-            with closing(open_for_writing(scratch, LOCAL_SCHEMA)) as local, durable(local):
-                forget_beeps_default(local)
             self.links_closed = close_friend_links(scratch)
         if name in SERVER_FILES:
             self.server = prepare_restored_server(scratch, name, self.manifest.own_sequence)

@@ -185,6 +185,11 @@ class FoldCoordinator:
             return 0.0  # for the views that go last
         return min((pause_s for pause_s in pauses if pause_s is not None), default=None)
 
+    def end_transactions(self) -> None:
+        """End the open transaction of each file, also on a full disk."""
+        for engine in self._engines():
+            engine.end_transaction()
+
     def rebuild(self, names: Collection[str]) -> None:
         """Empty these views, so that they are rebuilt from the whole log."""
         for engine in self._engines():

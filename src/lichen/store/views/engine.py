@@ -15,7 +15,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import cast
 
@@ -33,6 +33,7 @@ from lichen.store.log.times import wall_clock_ms
 from lichen.store.maintenance.trouble import Trouble
 from lichen.store.schema import (
     SMALL_CHECKPOINT_BYTES,
+    allocate_pages,
     bound_write_ahead_log,
     durable,
     immediate,
@@ -210,11 +211,7 @@ class FoldEngine:
         """Add a late view, resuming where an earlier run left it."""
         while view.name not in self._cursors:  # again if the file was damaged
             with self._recreating_if_damaged():
-                try:
-                    self._write()
-                except apsw.Error:
-                    self._roll_back()
-                    raise
+                self._write()
                 cursor = self._opener.add(self._db, view)
                 self._order.add(cursor)
                 self._cursors = {**self._cursors, view.name: cursor}  # other threads read the old
@@ -338,6 +335,12 @@ class FoldEngine:
                     resolve(wanted.future, error)
             return self._rest(str(error))
         return 0.0
+
+    def end_transaction(self) -> None:
+        """Commit what was folded. What the disk refuses is dropped, and folded again later."""
+        self._drop_asked()
+        with suppress(apsw.FullError), self._recreating_if_damaged():
+            self._write()
 
     def rebuild(self, names: Collection[str]) -> None:
         """Empty those of these views that are in this file, so that they are rebuilt."""
@@ -644,10 +647,15 @@ class FoldEngine:
         if not self._db.in_transaction:
             return
         is_recorded = not is_lazy or self.trouble is not None or self._needs_record()
-        if is_recorded:
-            for cursor in self._cursors.values():
-                cursor.write(self._db)
-        self._db.execute("COMMIT")
+        try:
+            if is_recorded:
+                for cursor in self._cursors.values():
+                    cursor.write(self._db)
+                allocate_pages(self._db)
+            self._db.execute("COMMIT")
+        except apsw.Error:
+            self._roll_back()
+            raise
         if is_recorded:
             self.trouble = None
         self._is_cache_full = self._is_cache_full or self._unwritten > COMMIT_ROWS // 2

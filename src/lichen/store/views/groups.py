@@ -148,6 +148,16 @@ def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int
     return _numbers(rows)
 
 
+def first_additions(views: Views, group: str, limit: int) -> dict[FeedId, int]:
+    """Return the ``received_no`` of the first message that added each person, newest first."""
+    rows = views.read(
+        "SELECT feed, min(received_no) FROM group_members WHERE group_id = ? AND is_excluded = 0"
+        " GROUP BY feed ORDER BY 2 DESC LIMIT ?",
+        (group, limit),
+    )
+    return {FeedId(str(feed)): number for feed, number in rows if isinstance(number, int)}
+
+
 def excluded_from(views: Views, group: str) -> frozenset[FeedId]:
     """Return who has left a group, or was taken out of it."""
     sql = "SELECT feed FROM group_members WHERE group_id = ? AND is_excluded = 1"
