@@ -440,3 +440,48 @@ def test_a_host_is_never_released_by_peers_found_by_beeps(make_probe: Any) -> No
     assert probe.node.is_guarded
     probe.dispatch(events.GuardLifted())
     assert not probe.node.is_guarded
+
+
+def with_fellow_behind(make_probe: Any, *, has: int = 1) -> Any:
+    """Return a restored peer with two messages, connected to a fellow who ``has`` fewer."""
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 2)
+    probe.dispatch(events.FellowsChanged({probe.ids[1]: False}))
+    probe.connect_ebt(1, {0: 2 * has})
+    return probe
+
+
+def return_up_to_four(probe: Any) -> None:
+    probe.give(probe.connect_ebt(2, {0: 8}), probe.message(0, 3), probe.message(0, 4))
+    probe.ingest()
+
+
+def test_fellows_get_what_came_back_except_the_newest_message(make_probe: Any) -> None:
+    probe = with_fellow_behind(make_probe)
+    probe.connect_ebt(3, {0: 2})  # no fellow
+    return_up_to_four(probe)
+    assert probe.runs(probe.everything) == [(0, 2, 3)]
+    probe.dispatch(events.FellowsChanged({probe.ids[1]: False, probe.ids[4]: False}))
+    probe.connect_ebt(4, {0: 4})
+    probe.wait(100.0)
+    assert probe.runs(probe.everything) == [(0, 2, 3), (0, 3, 3)]
+    assert (probe.node.is_guarded, probe.node.own_feed.holders) == (True, [probe.ids[2]])
+
+
+def test_restored_messages_go_out_only_once_another_computer_has_shown_them(
+    make_probe: Any,
+) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 3)
+    probe.dispatch(events.FellowsChanged({probe.ids[1]: False}))
+    probe.connect_ebt(1, {0: 2})
+    holder = probe.connect_ebt(2, {0: 6})
+    assert probe.runs(probe.everything) == []  # the number may be that of another branch
+    answer(probe, holder, 3, probe.message(0, 3))
+    assert probe.runs(probe.everything) == [(0, 2, 2)]
+
+
+def test_a_fellow_without_any_own_message_gets_none(make_probe: Any) -> None:
+    probe = with_fellow_behind(make_probe, has=0)
+    return_up_to_four(probe)
+    assert probe.runs(probe.everything) == []

@@ -400,6 +400,22 @@ def test_an_answer_lasts_as_long_as_it_says_and_delays_no_other_expiry(make_prob
     assert staged(probe) == []
 
 
+@pytest.mark.parametrize("is_dialling", [True, False])
+def test_no_address_of_the_last_network_is_dialled_on_the_next(
+    make_probe: Any, is_dialling: bool
+) -> None:
+    probe = make_probe()
+    probe.dispatch(heard(STRANGER))
+    if not is_dialling:
+        probe.dispatch(events.DialFailed(address(STRANGER), "connection-refused"))
+    emitted = probe.dispatch(events.LocalNetworkLeft())
+    emitted = emitted + probe.dispatch(events.NetworkChanged(is_online=True))
+    assert staged(probe) == []
+    assert probe.of(effects.Dial, emitted + probe.wait(50.0)) == []
+    probe.dispatch(heard(STRANGER))
+    assert probe.of(effects.Dial), "it may have been the same network"
+
+
 def test_forged_announcements_do_not_undo_an_answer(make_probe: Any) -> None:
     probe = make_probe()
     for number in range(100, 100 + STAGED_PEERS_MAX):

@@ -21,7 +21,7 @@ from networks import INTERFACE, Machine, ip, network
 from peers import wait_until
 
 from lichen.node.invites.pending_circles import APPLICATIONS
-from lichen.wire.beeps import BEEP_BYTES, PORT
+from lichen.wire.beeps import DATAGRAM_BYTES, PORT
 
 sys.path.append(str(Path(__file__).parent.parent / "released" / "harness"))
 
@@ -73,7 +73,7 @@ class Laptops:
         return laptop
 
     def released_source(self) -> Path:
-        return RELEASED.unpack("program", self.folder / "released") / "src"
+        return RELEASED.unpack_code(self.folder)
 
 
 @pytest.fixture
@@ -144,7 +144,7 @@ def test_silent_peers_send_nothing_and_beeps_name_nobody(laptops: Laptops) -> No
         wait_until(lambda: older.connected() == [ana.feed])
         assert {sent.sender for sent in packets} == {ana.host, older.host}
 
-    assert {len(sent.payload) for sent in packets if sent.udp_port} == {BEEP_BYTES}
+    assert {len(sent.payload) for sent in packets if sent.udp_port} == {DATAGRAM_BYTES}
     traffic = b"".join(sent.payload for sent in packets)
     for feed in (ana.feed, older.feed):
         assert feed[1:20].encode() not in traffic
@@ -169,7 +169,7 @@ def test_recorded_forged_cut_and_flooding_beeps_lead_nowhere(laptops: Laptops) -
     ip("-n", strangers.within[3], "address", "add", f"{ben.host}/24", "dev", INTERFACE)
     ip("-n", strangers.within[3], "address", "add", f"{ELSEWHERE}/32", "dev", INTERFACE)
     ip("-n", anas.within[3], "route", "add", "default", "via", strangers.host)
-    junk = [os.urandom(BEEP_BYTES), recorded[-1][:-1], recorded[-1] + b"x", b"", bytes(1400)]
+    junk = [os.urandom(DATAGRAM_BYTES), recorded[-1][:-1], recorded[-1] + b"x", b"", bytes(1400)]
     with capture(anas) as packets:
         ana.start_on(anas, *DEFAULTS)
         wait_for_beeps(packets, ana, 1)
@@ -191,11 +191,22 @@ def test_recorded_forged_cut_and_flooding_beeps_lead_nowhere(laptops: Laptops) -
     ben.start_on(bens, *DEFAULTS)
 
     def is_connected_despite_flood() -> bool:
-        broadcast(strangers, [os.urandom(BEEP_BYTES) for _ in range(50)])
+        broadcast(strangers, [os.urandom(DATAGRAM_BYTES) for _ in range(50)])
         return ana.connected() == [ben.feed]
 
     wait_until(is_connected_despite_flood)
     assert "Traceback" not in ana.printed
+
+
+def assert_finds_nobody(laptop: Laptop, machine: Machine, *others: Laptop) -> None:
+    """Start a stopped laptop that still beeps for the others, and see that they ignore it."""
+    wait_until(lambda: not any(other.call("lichen.nearby") for other in others))
+    with capture(machine) as packets:
+        laptop.start_on(machine, *DEFAULTS)
+        wait_for_beeps(packets, laptop, 4)
+        assert laptop.call("lichen.nearby") == laptop.connected() == []
+        ports = {sent.udp_port for sent in packets if sent.receiver == laptop.host}
+        assert ports <= {PORT}, "like any stranger, it gets only copies of beeps"
 
 
 def test_a_released_member_loses_nothing_and_a_removed_one_finds_nobody(laptops: Laptops) -> None:
@@ -220,15 +231,9 @@ def test_a_released_member_loses_nothing_and_a_removed_one_finds_nobody(laptops:
     cleo.stop()
     ana.start_on(machines[0], *DEFAULTS)
     wait_until(lambda: ana.has_read("I have not updated"))
-    ana.command("circle remove", "mill", cleo.feed, "--yes")
+    ana.command("circle remove", "mill", cleo.feed, "--for-good", "--yes")
     wait_until(lambda: cleo.feed not in ben.members())
-    wait_until(lambda: not ana.call("lichen.nearby") and not ben.call("lichen.nearby"))
-    with capture(*machines) as packets:
-        cleo.start_on(machines[2], *DEFAULTS)
-        wait_for_beeps(packets, cleo, 4)
-        assert cleo.call("lichen.nearby") == cleo.connected() == []
-        to_cleo = {sent.udp_port for sent in packets if sent.receiver == cleo.host}
-        assert to_cleo <= {PORT}, "like any stranger, she gets only copies of beeps"
+    assert_finds_nobody(cleo, machines[2], ana, ben)
 
 
 def backdate_request(laptop: Laptop, days: int) -> None:
@@ -267,3 +272,175 @@ def test_admitted_newcomers_find_a_steward_who_has_moved(laptops: Laptops) -> No
         wait_until(lambda newcomer=newcomer: not newcomer.call("poster.waiting"))
         wait_until(lambda newcomer=newcomer: newcomer.has_read("Welcome"))
         newcomer.stop()
+
+
+def admit_nearby(steward: Laptop, newcomer: Laptop) -> None:
+    """Admit somebody by open invitation, and wait until they have the circle."""
+    steward.call("invitation.open", "mill")
+    wait_until(lambda: newcomer.call("invitation.nearby"))
+    code = newcomer.call("invitation.ask", "mill", {"name": newcomer.home.name})["code"]
+    steward.command("poster admit", "mill", code, "--share-history")
+    steward.say(f"Welcome, {newcomer.home.name}")
+    wait_until(lambda: not newcomer.call("poster.waiting"))
+    wait_until(lambda: newcomer.has_read(f"Welcome, {newcomer.home.name}"))
+
+
+def test_members_meet_newcomers_whose_admission_they_have_missed(laptops: Laptops) -> None:
+    machines = laptops.stack.enter_context(network(4))
+    ana, ben, cleo, dan = (laptops.make(name) for name in ("ana", "ben", "cleo", "dan"))
+    ana.start_on(machines[0], *DEFAULTS).command("circle create", "Mill Lane", "--private")
+    for newcomer, machine in zip((ben, cleo, dan), machines[1:], strict=True):
+        admit_nearby(ana, newcomer.start_on(machine, *DEFAULTS))
+        newcomer.stop()
+    ana.stop()
+
+    def meet(older: Laptop, newcomer: Laptop) -> None:
+        older.start_on(machines[0], *DEFAULTS).say(f"Hello, says {older.home.name}")
+        assert newcomer.feed not in older.members()
+        newcomer.start_on(machines[1], *DEFAULTS).say(f"I am new, says {newcomer.home.name}")
+        wait_until(lambda: older.has_read(f"I am new, says {newcomer.home.name}"))
+        wait_until(lambda: newcomer.has_read(f"Hello, says {older.home.name}"))
+        assert newcomer.feed in older.members()
+        older.stop()
+        newcomer.stop()
+
+    with capture(machines[0], machines[1]) as packets:
+        meet(ben, cleo)
+        meet(cleo, dan)
+    traffic = b"".join(sent.payload for sent in packets)
+    for laptop in (ana, ben, cleo, dan):
+        assert base64.b64decode(laptop.feed[1:45])[:8] not in traffic
+
+
+def test_a_new_identity_meets_a_member_who_has_missed_a_change_of_key(laptops: Laptops) -> None:
+    anas, bens, cleos, strangers = laptops.stack.enter_context(network(4))
+    ana, ben, cleo, anew = (laptops.make(name) for name in ("ana", "ben", "cleo", "anew"))
+    ana.start_on(anas, *DEFAULTS).command("circle create", "Mill Lane", "--private")
+    admit_nearby(ana, cleo.start_on(cleos, *DEFAULTS))
+    admit_nearby(ana, ben.start_on(bens, *DEFAULTS))
+    wait_until(lambda: ben.feed in cleo.members())
+    ben.stop()
+    cleo.stop()
+    ana.command("circle remove", "mill", cleo.feed, "--for-good", "--yes")
+    admit_nearby(ana, anew.start_on(cleos, *DEFAULTS))
+    ana.stop()
+    anew.say("I am back")
+    with capture(cleos) as packets:
+        wait_for_beeps(packets, anew, 1)
+    recorded = beeps_of(packets, anew)
+    anew.stop()
+
+    with capture(bens) as packets:
+        ben.start_on(bens, *DEFAULTS)
+        wait_for_beeps(packets, ben, 1)
+        broadcast(strangers, recorded)
+        wait_for_beeps(packets, ben, 2)
+        assert {sent.udp_port for sent in packets} == {PORT}, "a recorded knock tests nothing"
+
+    ben.start_on(bens, *DEFAULTS)
+    anew.start_on(cleos, *DEFAULTS)
+    wait_until(lambda: ben.has_read("I am back"))
+    assert cleo.feed not in ben.members()
+
+    # Cleo still knocks with her permit, but the news of her removal has made it void.
+    anew.stop()
+    with capture(bens, cleos) as packets:
+        cleo.start_on(cleos, *DEFAULTS)
+        wait_for_beeps(packets, cleo, 4)
+        assert cleo.call("lichen.nearby") == cleo.connected() == []
+        assert {sent.udp_port for sent in packets if sent.receiver == cleo.host} <= {PORT}
+
+
+def test_no_address_from_home_is_dialled_on_the_next_network(laptops: Laptops) -> None:
+    anas, bens, gateway = laptops.stack.enter_context(network(3))
+    ana, ben = (laptops.make(name).start_on(anas, *AT_HOME) for name in ("ana", "ben"))
+    form_circle(ana, ben)
+    ana.start_on(anas, *DEFAULTS)
+    ben.start_on(bens, *DEFAULTS)
+    wait_until(lambda: ana.connected() and ana.call("conn.addresses"))
+    ip("-n", gateway.within[3], "address", "add", "10.20.0.1/24", "dev", INTERFACE)
+    with capture(anas, bens) as packets:
+        for machine, host in (anas, "10.20.0.7"), (bens, "10.20.0.8"):
+            ip("-n", machine.within[3], "address", "flush", "dev", INTERFACE)
+            ip("-n", machine.within[3], "address", "add", f"{host}/24", "dev", INTERFACE)
+            ip("-n", machine.within[3], "route", "add", "default", "via", "10.20.0.1")
+        ben.say("I have moved")
+        wait_until(lambda: ana.has_read("I have moved"))
+    from_there = {sent.receiver for sent in packets if sent.sender.startswith("10.20.")}
+    assert not from_there & {anas.host, bens.host}
+
+
+def test_somebody_removed_for_good_is_told_and_then_disconnected(laptops: Laptops) -> None:
+    anas, bens, cleos = laptops.stack.enter_context(network(3))
+    ana, ben, cleo = (laptops.make(name) for name in ("ana", "ben", "cleo"))
+    ana.start_on(anas, *DEFAULTS).command("circle create", "Mill Lane", "--private")
+    admit_nearby(ana, ben.start_on(bens, *DEFAULTS))
+    admit_nearby(ana, cleo.start_on(cleos, *DEFAULTS))
+    wait_until(lambda: len(cleo.connected()) == 2)
+    ana.command("circle remove", "mill", cleo.feed, "--for-good", "--yes")
+    wait_until(lambda: cleo.feed not in cleo.members())
+    # Without an address, she cannot dial again.
+    wait_until(lambda: not cleo.connected() and not cleo.call("conn.addresses"))
+    wait_until(lambda: ana.connected() == [ben.feed] and ben.connected() == [ana.feed])
+
+
+@pytest.mark.parametrize("has_asked_nearby", [True, False])
+def test_a_leaver_settles_up_nearby_until_leaving_for_good(
+    laptops: Laptops, has_asked_nearby: bool
+) -> None:
+    anas, hals, new_place = laptops.stack.enter_context(network(3))
+    ana, hal = (laptops.make(name) for name in ("ana", "hal"))
+    if has_asked_nearby:
+        ana.start_on(anas, *DEFAULTS).command("circle create", "Mill Lane", "--private")
+        admit_nearby(ana, hal.start_on(hals, *DEFAULTS))
+    else:
+        form_circle(ana.start_on(anas, *AT_HOME), hal.start_on(anas, *AT_HOME))
+        ana.start_on(anas, *DEFAULTS)
+        hal.start_on(hals, *DEFAULTS)
+
+    def owed_to_hal(laptop: Laptop) -> list[float]:
+        currencies = laptop.call("market.expenses.settle", {"circle": "mill"})["currencies"]
+        return [float(due["amount"]) for plan in currencies for due in plan["payments"]]
+
+    hal.command("market bill create", "60 EUR", "Supper")
+    wait_until(lambda: owed_to_hal(ana) == owed_to_hal(hal) == [30])
+    hal.command("circle leave", "mill", "--yes")
+    wait_until(lambda: hal.feed not in ana.members() and hal.feed not in hal.members())
+    hal.stop()
+    ana.start_on(new_place, *DEFAULTS).command("market bill pay", hal.feed, "10 EUR")
+    hal.start_on(hals, *DEFAULTS)
+    wait_until(lambda: owed_to_hal(hal) == [20])
+    hal.command("market bill pay", ana.feed, "5 EUR", "--received", "--circle", "mill")
+    wait_until(lambda: owed_to_hal(ana) == [15])
+
+    hal.command("group leave", "Mill Lane", "--for-good", "--anyway")
+    wait_until(lambda: hal.feed not in ana.call("groups.list")[0]["members"])
+    hal.stop()
+    wait_until(lambda: not ana.call("lichen.nearby"))
+    with capture(hals, new_place) as packets:
+        hal.start_on(hals, *DEFAULTS)
+        [gap] = hal.call("market.expenses.settle", {"circle": "mill"})["gaps"]
+        assert gap["kind"] == "left"
+        assert beeps_of(packets, hal) == beeps_of(packets, ana) == []
+
+
+def test_a_removed_member_meets_the_others_until_blocked(laptops: Laptops) -> None:
+    anas, bens, cleos = laptops.stack.enter_context(network(3))
+    ana, ben, cleo = (laptops.make(name) for name in ("ana", "ben", "cleo"))
+    ana.start_on(anas, *DEFAULTS).command("circle create", "Mill Lane", "--private")
+    admit_nearby(ana, ben.start_on(bens, *DEFAULTS))
+    admit_nearby(ana, cleo.start_on(cleos, *DEFAULTS))
+    cleo.stop()
+    ana.command("circle remove", "mill", cleo.feed, "--yes")
+    wait_until(lambda: ben.call("circles.get", "mill")["members"] == ana.members())
+    ana.say("Cleo is out")
+    wait_until(lambda: ben.has_read("Cleo is out"))
+    ana.stop()
+    ben.start_on(anas, *DEFAULTS)
+    cleo.start_on(cleos, *DEFAULTS)
+    wait_until(lambda: cleo.has_read("Cleo is out") and cleo.feed not in cleo.members())
+
+    cleo.stop()
+    ben.command("block", cleo.feed, "--yes")
+    ben.start_on(bens, *DEFAULTS)
+    assert_finds_nobody(cleo, cleos, ben)

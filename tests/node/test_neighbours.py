@@ -92,7 +92,8 @@ def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
             shell.deliver(events.AddressAdded(address))
             await until(lambda: [link.brought for link in shell.core.choices(0).links] == [3])
             page = (await site.get("/network")).text
-            assert "You asked for this connection." in page
+            assert "Lichen was told to connect to it." in page
+            assert "That makes it useful: for " in page
             assert 'data-word="New messages">3<' in page
             assert "Outgoing connections: 1. Lichen chooses up to 8." in page
             for sent, most in (("on", 4), ("nonsense", 4), ("off", 8)):
@@ -116,7 +117,7 @@ def test_in_the_terminal(start: Any, open_peer: Any, capfd: pytest.CaptureFixtur
         async with open_peer() as other:
             await lichen("connect", other.listeners.addresses()[0])
             output = await lichen("peers", "--why")
-            assert "You asked for this connection. New messages: 0." in output
+            assert "Lichen was told to connect to it. New messages: 0." in output
             assert "up to 8.\nNobody you follow is connected." in output
             row = json.loads(await lichen("peers", "--why", "--json"))
             assert (row["peer"], row["why"]) == (other.keyring.id, "asked")

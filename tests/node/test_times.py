@@ -203,3 +203,10 @@ def test_any_text_is_read_or_refused(text: str) -> None:
             read()
         except ApiError as error:
             assert error.slug == "usage"  # noqa: PT017 (most texts are refused, not all)
+
+
+def test_stray_files_of_the_database_are_no_zones(monkeypatch: pytest.MonkeyPatch) -> None:
+    listed = {"Europe/Berlin", "Factory", "localtime", "build/etc/localtime"}
+    monkeypatch.setattr(zones, "available_timezones", lambda: listed)
+    monkeypatch.setattr(zones, "_iana_names", zones._iana_names.__wrapped__)  # without the cache
+    assert zones.zone_names() == ["Europe/Berlin", "UTC"]

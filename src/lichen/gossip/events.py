@@ -274,6 +274,10 @@ class FellowHeard(Event, frozen=True):
     """How long the computer counts as nearby if it does not answer again."""
 
 
+class LocalNetworkLeft(Event, frozen=True):
+    """This computer may be on another local network now, so nobody is known to be nearby."""
+
+
 class RoomsChanged(Event, frozen=True):
     """The rooms that the user has joined, and those in which the user has an alias."""
 
@@ -354,6 +358,12 @@ class SitesChanged(Event, frozen=True):
     addresses: Mapping[FeedId, tuple[str, ...]]
     hosts: frozenset[FeedId]
     computers: frozenset[FeedId] = frozenset()
+
+
+class NewcomersChanged(Event, frozen=True):
+    """Who has proved an admission to a private circle with a permit. They are confidants."""
+
+    feeds: frozenset[FeedId]
 
 
 class PartnersChanged(Event, frozen=True):

@@ -8,6 +8,9 @@ The package ``wire`` has its own limits for frames and calls.
 GRAPH_DEBOUNCE_S = 0.15
 """Follows arrive in bursts while feeds are fetched; the JavaScript peers wait as long."""
 
+PARTING_S = 20.0
+"""How long somebody nearby stays connected once no circle is shared, so that they learn why."""
+
 RESTORED_BLOCK_S = 60.0
 """How long a privately blocked peer stays connected during a restore, to bring shared circles."""
 

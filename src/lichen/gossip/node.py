@@ -99,10 +99,12 @@ class Node:
             events.PeerTrusted: results.on_peer_trusted,
             events.PeerSeen: lifecycle.nearby.on_peer_seen,
             events.FellowHeard: lifecycle.nearby.on_fellow_heard,
+            events.LocalNetworkLeft: lifecycle.nearby.on_network_left,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
             events.SitesChanged: lifecycle.on_sites_changed,
+            events.NewcomersChanged: self._on_newcomers_changed,
             events.PartnersChanged: self._on_partners_changed,
             events.FeedsRemoved: self._on_feeds_removed,
             events.HostingChanged: self._on_hosting_changed,
@@ -135,6 +137,7 @@ class Node:
             "blocked": self._close_if_blocked,
             "drain": lifecycle.check_drain,
             "idle": lifecycle.check_idle,
+            "parting": lifecycle.check_parting,
             "test": lifecycle.check_probe,
             **lifecycle.probes.timers,
             **self._calls.timers,
@@ -467,9 +470,14 @@ class Node:
             if feed != state.own and (last := state.log.audited(feed)):
                 state.announce(feed, last)
 
+    def _on_newcomers_changed(self, event: events.NewcomersChanged, now: float) -> None:
+        self._lifecycle.confidants.newcomers = event.feeds
+        self._review_confidants(now)
+
     def _on_partners_changed(self, event: events.PartnersChanged, now: float) -> None:
         self._state.replication.set_partners(event.holder, event.feeds)
         self._state.ebt.note_omitted(event.feeds, now)
+        self._lifecycle.review_partings(now)
         self._calls.rooms.follows_changed(now)
         self._state.report_interests()
 
@@ -562,6 +570,7 @@ class Node:
     def _act_on(self, judged: Mapping[FeedId, Changes], now: float) -> None:
         """Apply changes in what is withheld from each connected peer."""
         state = self._state
+        self._lifecycle.review_partings(now)
         for peer, changes in judged.items():
             session = self._lifecycle.session_with(peer)
             if session is None:

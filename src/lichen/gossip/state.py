@@ -167,6 +167,7 @@ class CoreState:
         """Save changes of the guard, and arm its timer."""
         guard = self.own_feed
         self.ebt.is_guarded = guard.is_guarded
+        self.ebt.own_returned = guard.returned
         if guard.has_new_claims:
             guard.has_new_claims = False
             self.out.append(SaveClaims(dict(guard.claims), tuple(guard.unasked)))

@@ -27,6 +27,10 @@ class NotYetError(ApiError):
     """A refusal that ends by itself, so that an outbox tries again."""
 
 
+class OvertakenError(ApiError):
+    """The refusal of an item that would replace an answer which its sender has not seen."""
+
+
 class Item(msgspec.Struct):
     """An item while its form is carried out."""
 

@@ -81,6 +81,9 @@ class Face(msgspec.Struct, frozen=True):
     ``place`` is the house number in the profile for ``circle``, and ``image_key`` decrypts its
     photo. Never publish either. ``told_by`` is what tells a member from another with such a name.
     Where that is the id of somebody who has left, pages show the day of ``left_ms`` if it is set.
+
+    ``is_old`` means that this is somebody else's key whose move the viewer has accepted. Never
+    publish it.
     """
 
     name: str | None
@@ -103,6 +106,7 @@ class Face(msgspec.Struct, frozen=True):
     told_by: ToldBy | None = None
     image_source: Source | None = None
     left_ms: float | None = None
+    is_old: bool = False
 
 
 NOBODY = Face(None, None, is_own_name=False)
@@ -127,8 +131,8 @@ def faces(
 ) -> dict[FeedId, Face]:
     """Return the face of each feed, and of the newest key of each replaced one.
 
-    ``is_public`` is for what others will see. It omits private names, names from circles, hosts and
-    look-alikes. The fields about a circle are left to the caller.
+    ``is_public`` is for what others will see. It omits private names, names from circles, hosts,
+    moves and look-alikes. The fields about a circle are left to the caller.
 
     ``replaced`` has the newest key for each earlier key of a person. An earlier key gets the face
     of the newest, unless that has no name or the earlier one is the viewer's.
@@ -171,6 +175,9 @@ def _faces(
         face_of[feed] = replace(face_of[feed], own_name=own_name, public_name=None)
     if not is_public:
         face_of |= _with_hosts(store, viewer, face_of)
+        for feed in face_of.keys() & network.successors.keys():
+            if viewer not in (feed, network.latest(feed)):
+                face_of[feed] = replace(face_of[feed], is_old=True)
     return face_of | {
         feed: replace(face_of[feed], has_namesake=True) for feed in namesakes & face_of.keys()
     }

@@ -120,6 +120,10 @@ def resolve(
     written = {text[span.start + 1 : end] for span in spans for end in span.ends}
     present = {*writers, *_bearers_of_secrets(store, viewer, written, readers)}
     known = acquaintances(store, viewer, written, present, is_private=is_private)
+    if is_private and (unmatched := written - known.keys()):
+        # Only as a last resort, so that other members do not compete with a reader of that name.
+        members = given_names(store, viewer).keys()
+        known |= acquaintances(store, viewer, unmatched, members, is_private=True)
     named: dict[str, Named] = {}
     # A dictionary serves as a set that keeps the order.
     unknown: dict[str, None] = {}

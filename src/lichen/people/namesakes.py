@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from lichen.feed.message import FeedId
 from lichen.people.confusables import name_shape, shapes_of
-from lichen.words import Words, moment_at
+from lichen.words import N_, Phrase, Words, moment_at
 
 if TYPE_CHECKING:  # commands need only the labels
     from lichen.people.faces import Face, ToldBy
@@ -157,6 +157,14 @@ def distinct_name(feed: FeedId, face: "Face | None", words: Words | None = None)
     # A key that the steward has replaced is shown with the id of the new key.
     key = (face.replaced_by or feed) if face.told_by == "id" else ""
     return marked_name(face.name, face.place, key, words)
+
+
+def distinct_name_phrase(feed: FeedId, face: "Face | None") -> str:
+    """Return ``distinct_name`` as a value for ``N_``, which translates a house number's label."""
+    if face and face.name and face.told_by == "place" and _HOUSE_NUMBER.fullmatch(face.place):
+        label = N_("No. {number}", number=face.place)
+        return Phrase("{name} ({label})", {"name": face.name, "label": label})
+    return distinct_name(feed, face)
 
 
 def marked_name(name: str, place: str, feed: str, words: Words | None = None) -> str:

@@ -15,6 +15,8 @@ Many phones receive no broadcasts on a Wi-Fi, although they send them. So each b
 directly, as a *copy*, to the addresses that have beeped since the previous one. Strangers get
 copies like members, or the copies would show who recognises whom.
 
+On the network, a knock (``knocks.py``) follows the slots in the same datagram.
+
 Freshness comes from nonces alone, so the computers' clocks need not agree. The bytes are specified
 in ``docs/reference/beeps.md``.
 """
@@ -30,6 +32,7 @@ import msgspec
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
 from lichen.wire import limits
+from lichen.wire.knocks import KNOCK_BYTES
 
 PORT: Final = 26831
 """Other SSB programs do not listen here, so none of them has to parse a beep."""
@@ -40,6 +43,7 @@ _PORT_BYTES: Final = 2
 _PROOF_BYTES: Final = 4
 SLOT_BYTES: Final = _TAG_BYTES + _PORT_BYTES + _PROOF_BYTES
 BEEP_BYTES: Final = NONCE_BYTES + SLOTS * SLOT_BYTES
+DATAGRAM_BYTES: Final = BEEP_BYTES + KNOCK_BYTES
 
 FIRST_PAUSES_S: Final = (1.0, 2.0)
 """The pauses after the first beeps on a network, so that a newcomer is found quickly."""
@@ -68,7 +72,7 @@ def pair_keys(shared_secret: bytes, network_key: bytes, own: FeedId, other: Feed
 
 
 class Beep(msgspec.Struct, frozen=True):
-    """A datagram of the size of a beep. Nothing in it has been verified."""
+    """The nonce and slots of a beep. Nothing in it has been verified."""
 
     nonce: bytes
     slots: Mapping[bytes, bytes]
@@ -76,7 +80,7 @@ class Beep(msgspec.Struct, frozen=True):
 
 
 def parse_beep(data: bytes) -> Beep | None:
-    """Split a datagram into its nonce and slots; return None if it has another size."""
+    """Split a beep without its knock into nonce and slots; return None for another size."""
     if len(data) != BEEP_BYTES:
         return None
     slots = {

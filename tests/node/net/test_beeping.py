@@ -24,7 +24,7 @@ from lichen.node.runtime.home import network_key_default
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.system.sockets import share_port
-from lichen.wire.beeps import BEEP_BYTES, Beeper
+from lichen.wire.beeps import BEEP_BYTES, DATAGRAM_BYTES, Beeper
 
 HERE = "127.0.0.1"
 THERE = "127.0.0.2"
@@ -100,7 +100,7 @@ def test_a_new_identity_beeps_only_while_it_has_a_fellow_and_may_send(
             await wifi.join(service, computers)
             assert await is_silent(wifi, service, until)
             computers.add(BEN.id)
-            assert len(await until(wifi.hear)) == BEEP_BYTES
+            assert len(await until(wifi.hear)) == DATAGRAM_BYTES
 
             for choice in (lan.LISTEN, lan.OFF):
                 await client.call("lichen.lan", choice)
@@ -134,8 +134,8 @@ def test_an_answer_reaches_the_core_unless_the_network_has_changed_since(
             def answer_from(host: str) -> bytes:
                 """Answer the latest beep. Nothing is awaited, so its nonce stays the newest."""
                 ben = Beeper(host, os.urandom)
-                ben.hear(latest, HERE, keys, 0.0)
-                return ben.next_beep(keys, 8009, 0.0)
+                ben.hear(latest[:BEEP_BYTES], HERE, keys, 0.0)
+                return ben.next_beep(keys, 8009, 0.0) + BEN.knock(None, ())
 
             def heard() -> list[str]:
                 return [
@@ -193,30 +193,39 @@ def test_an_imported_identity_is_silent(open_peer: Any, tmp_path: Path) -> None:
     assert run_command(tmp_path / "imported", "config", "get", "lan").stdout.strip() == "quiet"
 
 
-def test_a_restored_identity_is_silent(open_peer: Any, tmp_path: Path) -> None:
-    assert choice_in(open_peer, "first") == (lan.CIRCLES, False)
+@pytest.mark.parametrize("replaces_unused", [False, True])
+@pytest.mark.parametrize("default", [lan.CIRCLES, lan.LISTEN])
+def test_a_restore_brings_back_the_default_of_its_backup(
+    open_peer: Any, tmp_path: Path, default: str, replaces_unused: bool
+) -> None:
+    imported = generate_identity(b"i" * 32) if default == lan.LISTEN else None
+    assert choice_in(open_peer, "first", identity=imported) == (default, False)
+    if replaces_unused:
+        assert choice_in(open_peer, "restored") == (lan.CIRCLES, False)
     backup = str(tmp_path / "backup")
     assert run_command(tmp_path / "first", "backup", backup, "--with-secret").returncode == 0
     assert run_command(tmp_path / "restored", "restore", backup).returncode == 0
-    assert choice_in(open_peer, "restored") == (lan.LISTEN, False)
+    assert choice_in(open_peer, "restored") == (default, False)
 
 
-@pytest.mark.parametrize("is_move", [True, False])
-def test_an_identity_that_replaces_the_first_is_silent(open_peer: Any, is_move: bool) -> None:
+@pytest.mark.parametrize(("is_move", "choice"), [(True, lan.CIRCLES), (False, lan.LISTEN)])
+def test_an_imported_identity_is_silent_but_a_move_keeps_the_default(
+    open_peer: Any, is_move: bool, choice: str
+) -> None:
     async def replace() -> None:
         async with open_peer("home") as service:
             assert service.lan.choice == lan.CIRCLES
             await hand_over(service, generate_identity(b"m" * 32), is_new=is_move)
 
     asyncio.run(replace())
-    assert choice_in(open_peer, "home") == (lan.LISTEN, False)
+    assert choice_in(open_peer, "home") == (choice, False)
 
 
 @pytest.mark.parametrize(("answer", "choice"), [("circles", "circles"), ("listen", "listen")])
 def test_home_asks_an_older_identity_once_it_has_a_private_circle(
     visit: Any, answer: str, choice: str
 ) -> None:
-    question = "Let your circle find this computer"
+    question = "Let your circle find you on any Wi-Fi?"
 
     async def scene(site: Any) -> None:
         service = site.service

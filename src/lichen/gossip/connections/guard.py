@@ -7,7 +7,7 @@ to it.
 from lichen.gossip.calls.newest import NewestOwn
 from lichen.gossip.connections.session import Session
 from lichen.gossip.effects import Notify
-from lichen.gossip.events import ConnectionId, GuardLifted
+from lichen.gossip.events import ConnectionId, GuardLifted, Ingested
 from lichen.gossip.limits import BROKEN_PROMISES_MAX
 from lichen.gossip.state import CoreState
 
@@ -64,6 +64,19 @@ class Guard:
         for session in state.sessions.values():
             self._newest.ask_soon(session, now)
         state.sync_guard()
+
+    def note_returned(self, sender: Session, event: Ingested) -> None:
+        """Record the own messages of a batch that the store has accepted, or found in the log."""
+        state = self._state
+        guard = state.own_feed
+        if not guard.is_guarded or sender.peer in guard.same_host:
+            return
+        sequences = [progress.last for progress in event.progress if progress.feed == state.own]
+        sequences += (sequence for feed, sequence in event.duplicates if feed == state.own)
+        if (last := max(sequences, default=0)) > guard.returned:
+            guard.returned = last
+            state.sync_guard()
+            self._offer()
 
     def _raise(self, now: float) -> None:
         """Raise the guard, and collect the notes of connected peers, which will not repeat them."""

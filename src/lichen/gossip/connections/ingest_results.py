@@ -77,6 +77,8 @@ class IngestResults:
             if progress.feed == state.own:
                 self._guard.grew(event.connection, now)
                 self._forks.compare()
+        if session is not None:
+            self._guard.note_returned(session, event)
         state.ebt.fastest.arm(state.timers)
         for refused in event.rejected:
             if refused.author is not None:

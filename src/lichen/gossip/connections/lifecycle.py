@@ -27,6 +27,7 @@ from lichen.gossip.connections.session import Session
 from lichen.gossip.connections.unasked import is_unasked
 from lichen.gossip.effects import Close, Dial, ForgetAddress, Notify, SaveAddress
 from lichen.gossip.events import (
+    AT_OWN_SITE,
     CALLED_US,
     FROM_FRIEND,
     FROM_IMPORT,
@@ -48,6 +49,7 @@ from lichen.gossip.limits import (
     CONNECTIONS_MAX,
     DRAIN_S_MAX,
     IDLE_S_MAX,
+    PARTING_S,
     SILENT_AFTER_SLEEP_S,
     SILENT_S,
     SIMULTANEOUS_S,
@@ -191,6 +193,27 @@ class Lifecycle:
                 state.own_feed.doubt(session.peer)
         state.sync_guard()
 
+    def review_partings(self, now: float) -> None:
+        """Schedule the end of the nearby connections that only a former circle has led to."""
+        for session in self._state.sessions.values():
+            if self._has_parted(session):
+                self._state.timers.set_if_unset("parting", now + PARTING_S, session.connection)
+
+    def check_parting(self, connection: ConnectionId, now: float) -> None:
+        """Disconnect a former fellow, who would otherwise see for how long this peer stays."""
+        session = self._state.sessions[connection]
+        if self._has_parted(session):
+            self.close(session, NOT_NEEDED, now)
+
+    def _has_parted(self, session: Session) -> bool:
+        peer = session.peer
+        if not session.is_unasked or peer in self._state.replication.fellows:
+            return False
+        # A site decides by itself whom it lets stay.
+        if session.address == AT_OWN_SITE or self._neighbours.sites.is_site(peer, session.address):
+            return False
+        return peer not in self._state.ebt.confidants
+
     def _open_in_process(self, session: Session, now: float) -> None:
         if (old := self._by_peer.get(session.peer)) is not None:
             self.close(old, SAME_HOST, now)
@@ -248,6 +271,9 @@ class Lifecycle:
         state = self._state
         del state.sessions[session.connection]
         del self._by_peer[session.peer]
+        # Also if the other side has closed. A new dial would get in as a stranger's, and stay.
+        if self._has_parted(session):
+            self.nearby.unstage(session.peer)
         if reason != "replaced" and not session.is_in_process:
             self._neighbours.lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
@@ -256,7 +282,7 @@ class Lifecycle:
             state.own_feed.left(session.peer, now)
             state.sync_guard()
         state.count_close(reason)
-        for kind in ("drain", "idle", "silent", "test"):
+        for kind in ("drain", "idle", "parting", "silent", "test"):
             state.timers.cancel(kind, session.connection)
         state.ebt.dirty.pop(session.connection, None)
         if not session.is_to_member:

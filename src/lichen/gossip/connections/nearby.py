@@ -21,7 +21,14 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.staging import StagedPeer, Staging, local_addresses
 from lichen.gossip.effects import Notify
-from lichen.gossip.events import FROM_LAN, Address, ConnectionId, FellowHeard, PeerSeen
+from lichen.gossip.events import (
+    FROM_LAN,
+    Address,
+    ConnectionId,
+    FellowHeard,
+    LocalNetworkLeft,
+    PeerSeen,
+)
 from lichen.gossip.limits import STAGED_S_MAX
 from lichen.gossip.state import CoreState
 
@@ -82,6 +89,11 @@ class Nearby:
             sighting = StagedPeer(peer, address, is_verified=True, seen_at=now, proved_until=until)
             if self._stage(sighting, now):
                 self._add(peer, address, now)
+
+    def on_network_left(self, _event: LocalNetworkLeft, _now: float) -> None:
+        """Forget who was nearby. A dial would show their addresses to the next network."""
+        for staged in self.staging.peers():
+            self.unstage(staged.peer)
 
     def _may_stage(self, peer: FeedId) -> bool:
         state = self._state

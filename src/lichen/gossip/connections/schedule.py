@@ -107,6 +107,11 @@ class Entry(msgspec.Struct, eq=False):
         self.overdue_at = now + limits.NEXT_ADDRESS_S
         self.next_at = now + limits.DIAL_S_MAX
 
+    @property
+    def has_left(self) -> bool:
+        """Whether the address was only nearby, and is kept just until its dial ends."""
+        return self.source == FROM_LAN and not (self.is_nearby or self.autoconnect or self.is_asked)
+
     def end_wait(self, now: float) -> None:
         """Make the address due, unless it is being dialled."""
         if not self.is_dialling:
@@ -378,6 +383,8 @@ class Schedule:
             self.search(now)
         again = []
         for entry in self.entries() if peer is None else self.of(peer):
+            if entry.has_left:
+                continue
             entry.next_at = now
             entry.misses = 0
             if entry.is_dialling:

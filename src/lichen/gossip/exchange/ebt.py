@@ -53,6 +53,7 @@ class Ebt:
         "dirty",
         "fastest",
         "is_guarded",
+        "own_returned",
         "sessions",
         "sources",
         "spares",
@@ -73,8 +74,10 @@ class Ebt:
         self.is_guarded = False
         """The publishing guard is up.
 
-        The own feed then goes to no other computer, and is noted even to peers that seem current.
+        The own feed is then withheld, and is noted even to peers that seem current.
         """
+        self.own_returned = 0
+        """``OwnFeed.returned``, up to which fellows get the own feed despite the guard."""
 
     def open(
         self,
@@ -276,9 +279,10 @@ class Ebt:
             self.sources.release(session, feed)
             session.note(feed, audited, receives=False)
         if audited > sequence and self._replication.limit(feed, session.peer) > sequence:
-            if slot.wants and not self._is_withheld(feed, session):
+            is_withheld = self._is_withheld(feed, session)
+            if slot.wants and (not is_withheld or self._released(session) > sequence):
                 session.make_ready(feed)
-            else:
+            if not slot.wants or is_withheld:
                 session.note(feed, audited, receives=slot.is_asked)
 
     def _receive_refusal(self, session: EbtSession, feed: FeedId, audited: int, now: float) -> None:
@@ -356,7 +360,23 @@ class Ebt:
 
     def sendable(self, feed: FeedId, peer: FeedId, session: EbtSession | None = None) -> int:
         """Return the last sequence of a feed that a peer may get, in a session or otherwise."""
-        return 0 if self._is_withheld(feed, session) else self.notable(feed, peer)
+        if not self._is_withheld(feed, session):
+            return self.notable(feed, peer)
+        released = self._released(session)
+        return min(released, self.notable(feed, peer)) if released else 0
+
+    def _released(self, session: EbtSession | None) -> int:
+        """Return the last sequence of the withheld own feed that a session gets all the same."""
+        own = self._own
+        is_fellow = session is not None and session.peer in self._replication.fellows
+        if session is None or not is_fellow or own in self.sources.frozen:
+            return 0
+        # The guard takes a computer of the circle to have answered once it has any own message.
+        slot = session.slots.get(own)
+        if slot is None or slot.sent <= 0:
+            return 0
+        # Whoever got the newest message from here, directly or not, would count as confirming it.
+        return max(0, min(self.own_returned, self._log.audited(own) - 1))
 
     def notable(self, feed: FeedId, peer: FeedId) -> int:
         """Return the last sequence of a shared feed that a peer may learn of."""

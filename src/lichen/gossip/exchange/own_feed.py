@@ -3,7 +3,9 @@
 Publishing on an outdated feed forks it for the whole network. So while the guard is up, peers are
 asked for the own feed. It is lifted once there is an own message, ``GUARD_PEERS_MIN`` peers hold
 the newest one and nothing newer, and nothing has changed for a while. A peer that has less proves
-nothing. No own message is sent meanwhile, or such a peer would come to count.
+nothing. So the newest own message is not sent meanwhile, or such a peer, and whoever it passes the
+message to, would come to count. Fellows get the earlier ones that another computer has shown
+(``returned``), since the circle may depend on them.
 
 A peer that claims more than it sent and then disconnects may be honest, or a liar whose claim would
 hold the guard forever. After ``GUARD_GONE_S`` its claim is disregarded, which is reported to the
@@ -37,6 +39,7 @@ class OwnFeed:
         "has_new_claims",
         "is_guarded",
         "is_news",
+        "returned",
         "unasked",
     )
 
@@ -55,6 +58,8 @@ class OwnFeed:
         """The hosts of the owner's circles. If this peer is one, it waits for itself in vain."""
         self.circle_computers: frozenset[FeedId] = frozenset()
         """The other computers of the owner's private circles."""
+        self.returned = 0
+        """The last own sequence that another computer has sent under this guard, in this run."""
         self._newest = 0
         self._same_host: frozenset[FeedId] = frozenset()
         self._gone: dict[FeedId, float] = {}
@@ -104,6 +109,7 @@ class OwnFeed:
         self.has_new_claims |= bool(self.claims)
         self.claims = {}
         self.unasked = {}
+        self.returned = 0
         self._gone = {}
 
     def set_circles(

@@ -324,12 +324,12 @@ class Sources:
 
     def claimed_length(self, feed: FeedId) -> int:
         """Return the greatest length that a connected peer claims for a wanted feed."""
-        claims = (
-            session.claims.get(feed, 0)
-            for session in self._sessions.values()
-            if self._counts(session, feed)
-        )
-        return max(claims, default=0)
+        greatest = 0
+        for session in self._sessions.values():
+            claim = session.claims.get(feed, 0)
+            if claim > greatest and self._counts(session, feed):
+                greatest = claim
+        return greatest
 
     def _counts(self, session: EbtSession, feed: FeedId) -> bool:
         """Return whether a peer's claim on a feed is relevant to us."""

@@ -61,6 +61,7 @@ from lichen.node.runtime.home import Hosted
 from lichen.people.confusables import shapes_of
 from lichen.people.names import own_name_for
 from lichen.people.rules import named_as
+from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
 from lichen.store.views.groups import additions_of
 from lichen.text.lines import clean_line
@@ -871,8 +872,27 @@ class Circles:
         Returns once it is durable. Raises ApiError.
         """
         await self.require_caught_up()
+        if permits := self._permits(content, circle):
+            try:
+                return await self._publish({**content, **permits}, circle)
+            except ApiError as error:
+                # An app's entry may admit more people than fit with their permits.
+                if not (isinstance(error.__cause__, ContentRefused) and error.__cause__.excess):
+                    raise
+        return await self._publish(content, circle)
+
+    async def _publish(self, content: Mapping[str, JsonValue], circle: Circle) -> Stored:
         addressed_content = addressed({**content, "circle": circle.id}, circle.readers)
         return (await self._context.publish([addressed_content], as_given=self._as_given))[0]
+
+    def _permits(self, content: Mapping[str, JsonValue], circle: Circle) -> dict[str, JsonValue]:
+        """Return the field ``permits`` if a content admits people to a private circle."""
+        after = content.get("after")
+        added = circles.feeds_in(content.get("add"))
+        if not (circle.group and content.get("type") == CIRCLE and is_msg_id(after) and added):
+            return {}
+        sign = self._context.keyring.sign_permit
+        return {"permits": [sign(circle.id, after, feed) for feed in added]}
 
     async def join(self, circle: str, place: str = "") -> Stored | None:
         """Ask to join the circle with an id or name; None if the owner has joined it already.

@@ -108,7 +108,10 @@ def with_profiles(
         if (profile := profiles_in[only_circle.id].get(feed))
     }
     places = {
-        feed: clean_line(profile.place, PLACE_CHARACTERS_MAX) for feed, profile in profiles.items()
+        feed: clean_line(profile.place, PLACE_CHARACTERS_MAX)
+        for feed, profile in profiles.items()
+        # Outside of a circle a replaced key has a face of its own, and a thief may have that key.
+        if circle or feed not in only_circles[feed].replaced
     }
     if not is_private:  # a house number beside a public name would say who has that name
         places = {

@@ -6,8 +6,9 @@ the API reference is generated from it. ``methods.py`` joins it to the function 
 
 Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
 null for a member that is left out. Unknown members are ignored, except those that ask for privacy
-or a dry run, or are named like a flag of the method's command; see ``api/wishes.py``. Scuttlebutt's
-usual member for privacy is ``recps``, the recipients to encrypt for.
+or a dry run, or would make the result wrong; see ``api/wishes.py``. Scuttlebutt's usual member for
+privacy is ``recps``, the recipients to encrypt for. A class with ``forbid_unknown_fields`` is
+*strict*: it refuses all unknown members. Every new built-in method that publishes must be strict.
 
 A member that names a file or folder has the type ``PathToRead`` or ``PathToWrite``. The request is
 then sent only if a running peer sees the same place as the sender; see ``shared_paths.py``.
@@ -35,6 +36,7 @@ from msgspec import inspect
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.old_keys import ANYWAY
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -102,6 +104,7 @@ class BaseRequest[Result](msgspec.Struct, rename="camel", omit_defaults=True):
         if members.get("recps") and _refuses_recps(cls):
             message = N_("{method} cannot encrypt, so it takes no recps.", method=cls.METHOD)
             raise ApiError("usage", message)
+        refuse_unknown(cls, members)
         try:
             return msgspec.convert(_coerce(members, type_info(cls)), cls)
         except msgspec.ValidationError as error:
@@ -224,6 +227,19 @@ def wrong_call(method: str, error: Exception) -> ApiError:
     # msgspec names a member as `$.name`.
     reason = str(error).replace("`$.", "`")
     return ApiError("usage", N_("Wrong call of {method}: {reason}.", method=method, reason=reason))
+
+
+def refuse_unknown(request: type[BaseRequest[Any]], members: Mapping[str, JsonValue]) -> None:
+    """Raise ApiError if a request is strict and lacks one of these members."""
+    if not request.__struct_config__.forbid_unknown_fields:
+        return
+    declared = request.__struct_encode_fields__
+    # ``ReaderCheck`` reads ``anyway`` for every method.
+    if unknown := sorted(members.keys() - {*declared, ANYWAY}):
+        message = N_("{method} has no member {member}.", method=request.METHOD, member=unknown[0])
+        useful = ", ".join(member for member in declared if member != "recps")
+        hint = N_("Instead, call: {call}", call=f"{request.METHOD} {{{useful}}}")
+        raise ApiError("usage", message, hint)
 
 
 def _refuses_recps(request: type[BaseRequest[Any]]) -> bool:

@@ -10,6 +10,7 @@ a group or a repository. ``preview`` lists the ties, so that the owner can be wa
 """
 
 import asyncio
+import shutil
 from contextlib import suppress
 from heapq import nlargest
 
@@ -20,7 +21,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.interface.disk_usage import FeedSize, Space
-from lichen.node.interface.replication import held_blobs, report_removed
+from lichen.node.interface.replication import report_removed
 from lichen.node.net.blob_names import INDEXING_S_MAX
 from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.private.memberships import Memberships
@@ -32,6 +33,7 @@ from lichen.people.network import BLOCKS
 from lichen.store.blobs import EMPTY_BLOB
 from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreError, StoreWriteFailed
+from lichen.store.schema import CHECKPOINT_BYTES
 from lichen.words import N_
 
 __all__ = ["FeedSize", "Removal", "Space", "Storage"]
@@ -89,6 +91,7 @@ class Storage:
 
     async def preview(self, feed: FeedId) -> Removal:
         """Return what ``remove`` would delete, and which ties would then lack messages."""
+        await self.free_space()
         is_complete = await self._wait_for_views()
         (size,) = self._feed_sizes(await self.limit.sizes([feed]))
         files = await self._files_only_of(feed, FOLD_S_MAX) if is_complete else None
@@ -103,11 +106,19 @@ class Storage:
         Raises ApiError like ``refuse_wanted``.
         """
         self.refuse_wanted(feed)
+        await self.free_space()
         # If the index of which feed names which file is incomplete, a file that others need could
         # be deleted. So all files stay then, until the quota of blobs evicts them.
         for blob in await self._files_only_of(feed, INDEXING_S_MAX) or ():
             await self._context.shell.blobs.remove(blob)
         return await self.cut(feed, 1)
+
+    async def free_space(self) -> None:
+        """On a nearly full disk, give back spare space, for the writes that precede a removal."""
+        store = self._context.store
+        with suppress(OSError, StoreError):  # those writes explain a disk that fails
+            if shutil.disk_usage(store.directory).free < CHECKPOINT_BYTES:
+                await asyncio.wrap_future(store.empty_write_ahead_logs())
 
     def refuse_wanted(self, feed: FeedId) -> None:
         """Raise ApiError if a feed would be fetched again, or a hosted member needs it.
@@ -195,20 +206,20 @@ class Storage:
         ]
 
     async def _files_only_of(self, feed: FeedId, wait_s: float) -> dict[BlobId, int] | None:
-        """Return the sizes of the stored, unprotected files that only this feed names.
+        """Return the sizes of the stored files that only this feed names, and that have no mark.
 
         Returns None if the index of who names which file is not complete within ``wait_s``. A file
-        is protected if an app holds it, or it has a mark, as when the owner has added or pinned it.
+        has a mark if the owner has added or pinned it. An app's hold protects only from eviction:
+        the mirror holds a file just because this feed names it.
         """
         authors = await self._blob_quota.names.authors_by_file(wait_s)
         if authors is None:
             return None
         blobs = self._context.shell.blobs
-        held = held_blobs(self._context)
         only_author = {feed_mark(feed)}  # that index has a short number in place of each id
         return {
             blob: size
             for blob in authors
-            if authors[blob] == only_author and blob not in held and blobs.mark(blob) is None
+            if authors[blob] == only_author and blobs.mark(blob) is None
             if blob != EMPTY_BLOB and (size := blobs.size(blob)) is not None
         }

@@ -39,7 +39,7 @@ RELIABLE_LINKS_MIN = 3  # with fewer, one loss leaves a single link or none
 REASONS: Mapping[Why, str] = {
     "room": N_("You have joined this room."),
     "site": N_("It has a site for your circle."),
-    "asked": N_("You asked for this connection."),
+    "asked": N_("Lichen was told to connect to it."),
     "friend": N_("Your only connection to somebody you follow."),
     "introducer": N_("It connects you with friends whom you cannot reach directly."),
     "new": N_("Today's new neighbour, on trial."),
@@ -104,8 +104,8 @@ def _describe_counts(choice: Choice) -> list[str]:
         count,
     )
     scarce = N_many(
-        "At most one other computer brings you the messages of {n} of them.",
-        "At most one other computer brings you the messages of {n} of them.",
+        "That makes it useful: for {n} of them, you have at most one other source.",
+        "That makes it useful: for {n} of them, you have at most one other source.",
         choice.scarce,
     )
     return [carried, scarce] if choice.scarce else [carried]
@@ -138,7 +138,7 @@ def advice_for(service: "Service", choices: Choices) -> str:
         return about_circles
     # The general advice would tell a busy host that they are on their own.
     if not choices.links and count_hosted(service):
-        return N_("Your neighbours' accounts are on this computer. No other computer is connected.")
+        return N_("No computer is connected besides the one with your neighbours' accounts.")
     # A peer with which replication has not begun yet may still turn out to want the own feed.
     is_own_feed_wanted = any(
         exchange.wants_own or not exchange.has_begun for exchange in core.exchanges()

@@ -13,17 +13,19 @@ and waits for none is silent.
 import asyncio
 import os
 import time
+from collections import Counter
 from collections.abc import Callable, Collection
 from contextlib import suppress
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FellowHeard
+from lichen.node.net.newcomers import Newcomers
 from lichen.node.net.own_addresses import Network
 from lichen.node.net.udp import UdpPort
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
-from lichen.wire.beeps import Beeper, PairKeys
+from lichen.wire.beeps import BEEP_BYTES, DATAGRAM_BYTES, Beeper, PairKeys
 
 
 class Beeps:
@@ -48,12 +50,15 @@ class Beeps:
         computers on a Wi-Fi ask to join. These stewards may recognise this computer too, so that a
         newcomer finds them at a new address.
         """
+        self.newcomers = Newcomers(context)
+        self._turns: Counter[Network] = Counter()
+        """How many knocks were sent on each network."""
         self._fellows: set[FeedId] = set()
         """The last result of ``computers``."""
         self._answers: dict[FeedId, tuple[str, float]] = {}
         """The address from which each computer last answered, and until when that counts."""
         self._keys: dict[FeedId, PairKeys] = {}
-        """The keys shared with each fellow and steward for whom this computer beeps."""
+        """The keys shared with each fellow, steward and newcomer for whom this computer beeps."""
         self._unusable: set[FeedId] = set()
         """Ids that are no valid keys, so they are not tried again. A steward can admit any id."""
         self._beepers: dict[Network, Beeper] = {}
@@ -69,6 +74,7 @@ class Beeps:
                 await asyncio.sleep(self._send_due(tcp_port))
         finally:
             self._keys = {}
+            self.newcomers.clear()
             self.start_anew()
 
     def start_anew(self) -> None:
@@ -78,6 +84,7 @@ class Beeps:
         """
         self._beepers = {}
         self._answers = {}
+        self._turns.clear()
 
     def address_of(self, computer: FeedId) -> str | None:
         """Return the address at which a computer answers beeps; None if it does not now."""
@@ -85,9 +92,9 @@ class Beeps:
         return address if time.monotonic() < until_s else None
 
     async def _update_keys(self) -> None:
-        """Derive the keys for new fellows and stewards, and drop those of former ones."""
+        """Derive the keys for everybody to beep for, and drop those that are no longer needed."""
         self._fellows = set(self._computers())
-        computers = self._fellows.union(self.stewards())
+        computers = self._fellows.union(self.stewards(), self.newcomers.review())
         self._unusable &= computers
         self._keys = {peer: keys for peer, keys in self._keys.items() if peer in computers}
         new_computers = computers - self._keys.keys() - self._unusable
@@ -113,6 +120,8 @@ class Beeps:
         for network, beeper in self._beepers.items():
             if beeper.due_at <= now:
                 beep = beeper.next_beep(self._keys, tcp_port, now)
+                beep += self.newcomers.knock(self._turns[network], self._fellows)
+                self._turns[network] += 1
                 self._port.broadcast(beep, network)
                 # Many phones send broadcasts on a Wi-Fi but receive none, so recent senders of
                 # beeps also get a copy directly.
@@ -124,16 +133,21 @@ class Beeps:
 
     def _hear(self, data: bytes, sender: str) -> None:
         """Read a datagram from the IP address ``sender``, and record it if it is an answer."""
+        if len(data) != DATAGRAM_BYTES:
+            return
+        if any(network.contains(sender) for network in self._beepers):
+            self.newcomers.hear(data[BEEP_BYTES:])
         # Wi-Fi and a cable may both lead to the sender's network, and the answer may cover a nonce
         # that was sent on either. So every matching beeper gets the datagram.
         for network, beeper in self._beepers.items():
             if not network.contains(sender):
                 continue
-            answer = beeper.hear(data, sender, self._keys, time.monotonic())
+            answer = beeper.hear(data[:BEEP_BYTES], sender, self._keys, time.monotonic())
             if answer is None:
                 continue
             address = encode_address(NetAddress(sender, answer.port, answer.peer))
             self._answers[answer.peer] = address, time.monotonic() + answer.lasts_s
             # The core would replicate with a steward, who is a stranger until the owner has joined.
+            # A newcomer is left to dial, since the core does not yet know what their feed is for.
             if answer.peer in self._fellows:
                 self._context.shell.deliver(FellowHeard(address, answer.peer, answer.lasts_s))

@@ -36,6 +36,14 @@ class BlobRefusals:
         if self._local.setting(REFUSED + blob) is not None:
             self._local.set_setting(REFUSED + blob, None)
 
+    def of_feed(self, feed: FeedId) -> list[BlobId]:
+        """Return the blobs that are refused while the owner blocks a feed."""
+        return [
+            BlobId(name.removeprefix(REFUSED))
+            for name, refusal in self._local.settings().items()
+            if name.startswith(REFUSED) and refusal == feed
+        ]
+
     def is_permanent(self, blob: BlobId) -> bool:
         """Return whether a blob is refused regardless of blocks."""
         return self._local.setting(REFUSED + blob) is True

@@ -94,6 +94,18 @@ class Offer(Hidden, frozen=True):
     text: str
 
 
+class Addition(Hidden, frozen=True):
+    """When the first message that adds somebody to a group was received, and written."""
+
+    received_no: int
+    timestamp: float
+
+    def is_after(self, received_no: int, timestamp: float) -> bool:
+        """Return whether the person was added after a message with this position and time."""
+        # An addition can arrive late, and a clock can be wrong. So both have to agree.
+        return self.received_no > received_no and self.timestamp > timestamp
+
+
 class _CachedQueries:
     """Queries on members, cached while the view of groups has this number of ``changes``."""
 
@@ -274,6 +286,15 @@ class Memberships:
             feed: is_listed_as_left and self.is_left(group, feed)
             for feed, is_listed_as_left in is_excluded.items()
         }
+
+    def additions(self, group: GroupId) -> dict[FeedId, Addition]:
+        """Return when people were added to a group, for those whose addition is stored here."""
+        numbers = tables.first_additions(self.private.views, group, MEMBERS_MAX)
+        by_number = {
+            stored.received_no: Addition(stored.received_no, decode_row(stored).timestamp)
+            for stored in self._context.store.log.at_numbers(sorted({*numbers.values()}))
+        }
+        return {feed: by_number[number] for feed, number in numbers.items() if number in by_number}
 
     def _added_people(self, group: GroupId) -> dict[FeedId, bool]:
         """Return who was added to a group, and whether each is listed as excluded.

@@ -143,7 +143,7 @@ class CatchUp:
         self.check()
 
     async def close(self) -> None:
-        """Stop measuring. A running catch-up ends, although its work is not done."""
+        """Stop measuring. If a catch-up was running, ``require`` refuses from now on."""
         self._backlog = None
         if self._task is not None:
             self._task.cancel()
@@ -233,7 +233,9 @@ class CatchUp:
                     if self._awaits_claimed:
                         self._claims_used_s += LOOK_S
         finally:
-            self.progress = None
+            # After ``close`` the work is not done, so those who wait must not go on.
+            if self._backlog is not None:
+                self.progress = None
             self._expected = {}
             self._awaits_claimed = False
             self._on_end()

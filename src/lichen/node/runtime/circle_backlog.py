@@ -64,8 +64,13 @@ class CircleBacklog:
 
     def claimed(self) -> dict[FeedId, int]:
         """Return how many more messages of each member the connected peers claim to have."""
+        members = self.members()
+        # ``lacking`` looks at every connection for each feed that is behind. At a pub, which has no
+        # circles, both can be a thousand.
+        if not members:
+            return {}
         lacking = self._context.shell.core.lacking()
-        return {feed: lacking[feed] for feed in lacking.keys() & self.members()} if lacking else {}
+        return {feed: lacking[feed] for feed in lacking.keys() & members}
 
     def save_claims(self, feeds: Iterable[FeedId]) -> None:
         """Save the lengths claimed for some feeds, so that pages can tell if they never come."""

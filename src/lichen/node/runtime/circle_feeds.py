@@ -33,7 +33,8 @@ import msgspec
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.circles import MEMBER, Circle
 from lichen.feed.hosts import latest
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.permits import Permit, permit_of
 from lichen.feed.sites import Street, dialled_sites, site_address, street_of
 from lichen.feed.statements import Statement
 from lichen.gossip.events import FeedsSought, FellowsChanged, PartnersChanged, SitesChanged
@@ -74,6 +75,8 @@ class Needs(msgspec.Struct, frozen=True):
     """The feeds to fetch, each with whether a public circle names it."""
     fellows: dict[FeedId, bool] = {}
     """The people and computers to meet, each with whether a public circle names it."""
+    in_chat: set[FeedId] = set()
+    """The fellows, also former members, with whom the owner shares a private circle's chat."""
     has_posters: bool = False
     """A circle that the owner is or was in has ever had a poster, or admitted somebody nearby."""
     hosts: dict[FeedId, FeedId] = {}
@@ -98,6 +101,10 @@ class Needs(msgspec.Struct, frozen=True):
     """The members of private circles who are listed at a host, even if they have moved out."""
     serving_hosts: set[FeedId] = set()
     """The computers that run the key of a member other than their owner."""
+    private_circles: dict[MsgId, Circle] = {}
+    """The private circles that the owner has joined, against which permits are checked."""
+    permits: dict[Permit, list[FeedId]] = {}
+    """The proofs of the owner's admissions to these, each with the circle's computers."""
 
 
 class CircleFeeds:
@@ -281,6 +288,9 @@ class CircleFeeds:
             add_computers(circle, fellows)
             if circle.group is not None:
                 needs.hosted_members.update(circle.hosted.keys() & circle.remaining())
+                needs.private_circles[circle.id] = circle
+                if permit := permit_of(circle, own):
+                    needs.permits[permit] = [*circle.computers()]
             needs.serving_hosts.update(circle.hosts_in_use())
             needs.minutes.append(_shared_minutes(circle, fellows))
             old = self._circles.get(circle.continues) if circle.continues else None
@@ -297,12 +307,13 @@ class CircleFeeds:
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             add_computers(circle, fellows)
         for circle in self._circles.of(own):
-            add((), self._in_chat(circle), is_public=False)
+            needs.in_chat.update(feed for feed in self._in_chat(circle) if feed != own)
             if circle.group and circle.steward != own and own in circle.leavers():
                 # The steward is needed until the minutes record that the owner has left, even if
                 # the owner has left the group too.
                 add([circle.steward], [circle.steward], is_public=False)
                 add_computers(circle, [circle.steward])
+        add((), sorted(needs.in_chat), is_public=False)
         # The owner has joined these circles, but their first message is still to come from the
         # founder.
         for circle_id, founder in self._circles.awaited().items():
@@ -355,11 +366,12 @@ class CircleFeeds:
         needs.sites.pop(own, None)
 
     def _in_chat(self, circle: Circle) -> list[FeedId]:
-        """Return the present and former members who share the chat of a circle with a poster.
+        """Return the present and former members who share a circle's chat with the owner.
 
-        They may follow nobody, so nothing else connects them once their membership has ended.
+        These stay in touch through rooms, sites and beeps, until they leave or are removed for
+        good. A former member may still have a balance to settle, and may follow nobody.
         """
-        if not (circle.group and _takes_requests(circle) and self._circles.is_open(circle)):
+        if not (circle.group and self._circles.is_open(circle)):
             return []
         group = GroupId(circle.group)
         is_left = self._groups.memberships.is_left

@@ -73,7 +73,7 @@ HOPS = Setting("hops", int, 2, range(HOPS_MAX + 1))
 LAN = Setting("lan", str, "listen", ("announce", "circles", "listen", "off"))
 """What the peer does on the local network. ``circles`` shows it only to its private circles.
 
-``circles`` is the default of an identity that a version after 0.5.0 has created in its data folder.
+``circles`` is the default of an identity that Lichen 0.6.0 or later has created in its data folder.
 Others keep ``listen``, because their owners were promised that the peer stays silent.
 """
 PROXY = Setting("proxy", str, "off")

@@ -14,7 +14,7 @@ is computed. A *claim* is the exact text that a signature covers.
 import hmac
 import os
 from binascii import a2b_base64, b2a_base64
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from struct import Struct
 from typing import Final
 
@@ -30,6 +30,7 @@ from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.permits import Permit, permit_claim
 from lichen.feed.posters import SignedRequest, request_claim
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
 from lichen.feed.sites import caller_claim
@@ -37,6 +38,7 @@ from lichen.store.log import Stored
 from lichen.wire.beeps import PairKeys, pair_keys
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
+from lichen.wire.knocks import encode_knock, open_knock
 
 _EARLIER_PURPOSE: Final = b"lichen key for earlier keys"
 """The purpose for which the key that encrypts the earlier keys is derived."""
@@ -176,6 +178,10 @@ class Keyring:
         signature = encode_signature(self._identity.sign(claim))
         return SignedRequest(poster, self.id, name, note, signature, agreed_code=agreed_code)
 
+    def sign_permit(self, circle: MsgId, after: MsgId, newcomer: FeedId) -> str:
+        """Return the signature that proves an admission by the entry that follows ``after``."""
+        return encode_signature(self._identity.sign(permit_claim(circle, after, newcomer)))
+
     def sign_for_site(self, origin: str) -> str:
         """Return the signature that shows a host's website at ``origin`` who calls."""
         return encode_signature(self._identity.sign(caller_claim(origin, self.id)))
@@ -197,6 +203,14 @@ class Keyring:
         """
         secret = self._opener.shared_secret(feed)
         return None if secret is None else pair_keys(secret, self._network_key, self.id, feed)
+
+    def knock(self, permit: Permit | None, readers: Sequence[FeedId]) -> bytes:
+        """Return the end of a beep, which shows a permit to some computers; None shows nothing."""
+        return encode_knock(permit, readers, self._network_key, os.urandom)
+
+    def open_knock(self, knock: bytes) -> Permit | None:
+        """Return the unverified permit at the end of a beep; None unless it is for this peer."""
+        return open_knock(knock, self._opener.shared_secret, self._network_key)
 
     def read_announcement(self, data: bytes) -> Announcement | None:
         """Parse a signed announcement; return None if it is invalid or of another network."""

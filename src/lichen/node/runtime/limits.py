@@ -55,6 +55,7 @@ IMPORT_BLOCKS_AHEAD = 4  # blocks of lines that an import reads ahead: some 4 MB
 # The local network
 LAN_ANNOUNCE_S = 2.0  # as often as the JavaScript peers: one unseen for 10 s counts as gone
 BEEP_CHECK_S = 1.0  # between looks for new members and networks, and for members who are gone
+NEWCOMERS_MAX = 32  # permits kept, whose holders get slots in beeps: a member can sign any number
 DATAGRAMS_PER_S_MAX = 200  # parsed per second on one port: a hundred peers send two each
 DATAGRAMS_PER_SENDER_S_MAX = 20  # of these from one machine, so that it cannot drown out others
 

@@ -304,6 +304,7 @@ class Service:
         if self.settings.has_lan and not self.settings.hosted:
             self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
             self.local_network.beeps.stewards = self._stewards_to_beep_for
+            self.local_network.beeps.newcomers.needs = lambda: self.circle_feeds.needs
         # A copy, since a part may create another on first use.
         for part in list(self.parts.values()):
             await part.start()
@@ -318,13 +319,12 @@ class Service:
 
         A beep is a broadcast on the local network that means nothing to anybody else.
         """
+        needs = self.circle_feeds.needs
         # Somebody who moves out is listed at their host until they can publish, and for that they
         # must first meet the circle's computers.
+        people = needs.in_chat | needs.hosted_members
         on_this_computer = {self.keyring.id, *self.shell.core.own_feed.same_host}
-        computers = self.circle_feeds.computers() | (
-            self.circle_feeds.needs.hosted_members - on_this_computer
-        )
-        return self._unblocked(computers)
+        return self._unblocked(self.circle_feeds.computers() | (people - on_this_computer))
 
     def _stewards_to_beep_for(self) -> list[FeedId]:
         """Return the stewards of the open invitations whose answer the owner waits for.
@@ -637,6 +637,7 @@ class Service:
         else:
             if self.local_network is not None:
                 self.local_network.beeps.start_anew()
+                self.shell.deliver(events.LocalNetworkLeft())
             for part in self.parts.values():
                 part.on_network_change()
         self.shell.deliver(event)

@@ -6,6 +6,7 @@ newer. That is no proof, so *duties*, the messages that background work signs, t
 owner has published or confirmed. The gate decides all this, and this module only describes it.
 """
 
+from pathlib import Path
 from typing import Literal
 
 import msgspec
@@ -15,6 +16,8 @@ from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.runtime.context import Context
 from lichen.node.signing.gate import GUARD_REMEDY
 from lichen.node.signing.rules import Reason
+from lichen.store.maintenance.files import RESTORED_FILE
+from lichen.system import shell
 from lichen.words import N_, Phrase
 
 GUARD_WAITS = N_(
@@ -41,6 +44,33 @@ class Publishing(msgspec.Struct, frozen=True):
 
 def publishing_of(context: Context) -> Publishing:
     """Return the state of publishing, as the gate would decide now."""
+    publishing = _publishing_of_person(context)
+    home = context.root_home
+    # All that a pub signs is a duty, so the end of the guard changes nothing for its operator.
+    if publishing.state in {"guarded", "unconfirmed"} and home.server_kind == "pub":
+        remedy = N_("Next: {command}", command=confirming_command(home.directory))
+        words = N_("The pub signs nothing until you confirm.")
+        return Publishing(publishing.state, words, after_waiting(home.directory, remedy))
+    return publishing
+
+
+def after_waiting(directory: Path, confirmation: str) -> str:
+    """Return the advice to confirm for a pub. If it was restored, the advice to wait comes first.
+
+    Confirming before the pub's newest messages are back would fork its feed.
+    """
+    if not (directory / RESTORED_FILE).exists():
+        return confirmation
+    waiting = N_("First let members connect, so that the pub gets its newest messages back.")
+    return Phrase("{first} {second}", {"first": waiting, "second": confirmation})
+
+
+def confirming_command(directory: Path) -> str:
+    """Return the command line that allows publishing in a data folder."""
+    return shell.join(["lichen", "allow-publishing", "--home", str(directory)])
+
+
+def _publishing_of_person(context: Context) -> Publishing:
     reason = context.gate.reason()
     if reason is Reason.GUARDED:
         sentences = {"first": GUARD_WAITS, "second": guard_progress(context)}

@@ -202,10 +202,11 @@ def database_name(zone: Zone, moment: dt.datetime) -> str:
 def _iana_names() -> Mapping[str, str]:
     """Return the sorted IANA names, keyed by their lower case, which some apps publish.
 
-    The database's files ``localtime`` and ``Factory`` are no places.
+    Every IANA name begins with a capital. A system may keep other files among them, such as
+    ``localtime``. ``Factory`` is no place.
     """
-    names = {UTC.name, *available_timezones()} - {"localtime", "Factory"}
-    return {name.lower(): name for name in sorted(names)}
+    names = {UTC.name, *available_timezones()} - {"Factory"}
+    return {name.lower(): name for name in sorted(names) if name[0].isupper()}
 
 
 def _zones_abbreviated(typed: str) -> list[Zone]:
