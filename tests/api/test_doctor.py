@@ -11,6 +11,8 @@ from access import expose
 
 from lichen.api import doctor as doctor_module
 from lichen.feed.identity import generate_identity
+from lichen.store.errors import DISK_FULL
+from lichen.store.maintenance.trouble import Trouble
 
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
@@ -87,5 +89,18 @@ def test_doctor_finds_a_damaged_log(open_peer: OpenPeer, open_calls: OpenCalls) 
         async with open_peer() as peer, open_calls() as calls:
             findings = await examine(calls)
             assert findings["log"]["verdict"] == "fail"
+
+    asyncio.run(run())
+
+
+def test_doctor_promises_no_publishing_on_a_full_disk(
+    open_peer: OpenPeer, open_calls: OpenCalls, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def run() -> None:
+        async with open_peer() as peer, open_calls() as calls:
+            with monkeypatch.context() as patch:
+                patch.setattr(type(peer.store), "trouble", Trouble(DISK_FULL, 0))
+                findings = await examine(calls)
+            assert (findings["disk"]["verdict"], "publishing" in findings) == ("fail", False)
 
     asyncio.run(run())

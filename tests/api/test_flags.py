@@ -1,12 +1,14 @@
 """A member that is named like a flag of the method's command is never dropped."""
 
 import ast
+import gzip
 import inspect
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from importlib import import_module
+from pathlib import Path
 from types import FunctionType
 from typing import Any
 
@@ -14,14 +16,19 @@ import click
 import pytest
 
 from lichen.api import publishers
-from lichen.api.flags import FLAGS
+from lichen.api.flags import ARGUMENTS, ELSEWHERE, FLAGS, OPPOSITES
 from lichen.api.methods import methods_of
 from lichen.apps import load_apps
 from lichen.cli.group import build_group
+from lichen.node.interface.processes import HAS_SHELL
+from lichen.rooms.requests import Delete
 from lichen.sdk import ApiError
 
 METHODS = methods_of(load_apps())
 SIGNING = publishers.PUBLISHING | {"git.who"}
+INTERFACE = Path(__file__).parents[1] / "released/f7ebb7a9/interface.json.gz"
+RELEASED = json.loads(gzip.decompress(INTERFACE.read_bytes()))["methods"].keys()
+"""The methods of 0.5.0, whose callers may rely on unknown members being ignored."""
 FOLLOWED = re.compile(r"lichen(?!\.research)")
 """The modules whose calls are followed. Those of the lab sign nothing, and need an extra."""
 SIGN_THE_SAME = "again anyway dry-run encoding no-remote qr remote svg yes"
@@ -76,6 +83,10 @@ blobs.add blobs.push git.push invite.accept invite.create lichen.pushBlob privat
 
 def members_of(name: str) -> tuple[str, ...]:
     return getattr(METHODS[name].request, "__struct_encode_fields__", ())
+
+
+def is_strict(request: Any) -> bool:
+    return request is not None and request.__struct_config__.forbid_unknown_fields
 
 
 def camel(flag: str) -> str:
@@ -159,6 +170,8 @@ def test_every_flag_that_changes_what_is_signed_is_a_member_or_refused() -> None
         for name in methods_called(function) - {*OTHER_STEPS.get(command, "").split()}:
             met |= {(name, flag) for flag in flags_of(function)}
             known = {*SIGN_THE_SAME.split(), *HARMLESS.get((command, name), "").split()}
+            if is_strict(METHODS[name].request) and name not in RELEASED:
+                continue
             others = flags_of(function) - known - FLAGS.get(name, {}).keys()
             if lacking := sorted(flag for flag in others if camel(flag) not in members_of(name)):
                 dropped[command, name] = " ".join(lacking)
@@ -168,9 +181,11 @@ def test_every_flag_that_changes_what_is_signed_is_a_member_or_refused() -> None
 
 
 def test_the_recommended_members_and_calls_exist() -> None:
-    for refused, flags in FLAGS.items():
+    for name, (words, members) in ARGUMENTS.items():
+        assert {*members} <= {*members_of(name)} - {*words}
+    for refused, flags in [*FLAGS.items(), *OPPOSITES.items(), *ELSEWHERE.items()]:
         for flag, right in flags.items():
-            assert camel(flag) not in members_of(refused)
+            assert camel(flag.partition(": ")[0]) not in members_of(refused)
             if "{" in right:
                 name, *members = re.findall(r"[\w.]+", re.sub(r": (\w+|{.*?})", "", right))
                 assert {*members} <= {*members_of(name)}, right
@@ -186,6 +201,31 @@ async def refusal(site: Any, name: str, members: Any) -> ApiError:
         await site.call(name, members)
     assert site.own_messages() == before, name
     return caught.value
+
+
+def works_here(method: str) -> bool:
+    """Return False for a method that this system refuses whatever its members are."""
+    return HAS_SHELL or not method.startswith("git.")
+
+
+def test_every_later_publisher_is_strict() -> None:
+    later = {name: METHODS[name].request for name in SIGNING - RELEASED} | {Delete.METHOD: Delete}
+    assert [name for name, request in later.items() if not is_strict(request)] == []
+    assert later.keys() & FLAGS.keys() == set()
+
+
+def test_a_strict_method_names_the_unknown_member(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("circles.create", {"name": "Lane", "private": True})
+        for name in filter(works_here, SIGNING - RELEASED):
+            error = await refusal(site, name, {"colour": "red"})
+            assert (error.slug, "colour" in error.message) == ("usage", True), name
+        bill = {"circle": "Lane", "amount": "41 EUR", "note": "x"}
+        error = await refusal(site, "market.expenses.create", bill | {"shares": {}})
+        assert "weights" in error.hint
+        await site.call("market.expenses.create", bill | {"anyway": True, "date": None})
+
+    visit(scene)
 
 
 def test_a_flag_is_refused_with_the_right_member_or_method(visit: Any, writer: Any) -> None:
@@ -217,6 +257,111 @@ def test_a_flag_is_refused_with_the_right_member_or_method(visit: Any, writer: A
             )
             assert error.hint.endswith(right)
         await refusal(site, "circles.create", {"name": "x", "people": [other]})
+
+    visit(scene)
+
+
+def test_the_opposite_of_what_is_signed_is_refused(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        person = {"id": writer(1).id}
+        post = {"id": (await site.call("publish", {"type": "post", "text": "x"}))["key"]}
+        event = {"title": "x", "start": "2099-01-01 10:00", "zone": "UTC"}
+        gathering = {"id": (await site.call("gatherings.create", event))["id"]}
+        for name, members, guess, right in [
+            ("social.follow", person, {"following": False}, "social.unfollow {id}"),
+            ("social.follow", person, {"following": "false"}, "social.unfollow {id}"),
+            ("social.follow", person, {"blocking": 1}, "social.block {id}"),
+            ("social.unfollow", person, {"following": True}, "social.follow {id}"),
+            ("social.block", person, {"blocking": False}, "moderation.unblock {id}"),
+            ("moderation.block", person, {"blocking": False}, "moderation.unblock {id}"),
+            ("moderation.setList", person, {"value": False}, "{on: false}"),
+            ("social.vote", post, {"vote": {"value": 0}}, "{value: 0}"),
+            ("tags.set", post | {"tag": "x"}, {"tagged": False}, "{remove: true}"),
+            ("gatherings.attend", gathering, {"attendee": {"remove": True}}, "{attending: false}"),
+        ]:
+            error = await refusal(site, name, members | guess)
+            assert (error.slug, error.hint.endswith(right)) == ("usage", True), error.words
+        for name, members in [
+            ("social.follow", person | {"following": True, "blocking": False, "type": "contact"}),
+            ("social.unfollow", person | {"following": False, "before": {"following": True}}),
+            ("social.block", person | {"blocking": True, "following": False, "client": "x"}),
+            ("tags.set", post | {"tag": "x", "tagged": True}),
+            ("tags.set", post | {"tag": "x", "tagged": False, "remove": True}),
+        ]:
+            count = len(site.own_messages())
+            await site.call(name, members)
+            assert len(site.own_messages()) > count, members
+
+    visit(scene)
+
+
+def test_the_word_of_a_sibling_is_refused(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        other = writer(1).id
+        person = {"id": other}
+        post = {"id": (await site.call("publish", {"type": "post", "text": "x"}))["key"]}
+        await site.call("circles.create", {"name": "Club", "private": True})
+        await site.call("groups.create", {"name": "Chat"})
+        bill = {"amount": "30 EUR", "note": "x", "circle": "Club"}
+        names = {"Zed": other}
+        text = {"text": "hi @Zed"}
+        undo = {"undo": True}
+        for name, members, guess, right in [
+            ("moderation.block", person, undo, "moderation.unblock {id}"),
+            ("moderation.remove", person, undo, "moderation.unblock {id}"),
+            ("moderation.mute", person, {"remove": True}, "moderation.unmute {id, word}"),
+            ("social.follow", person, {"undo": "true"}, "social.unfollow {id}"),
+            ("social.subscribe", {"channel": "x"}, undo, "{subscribed: false}"),
+            ("tags.set", post | {"tag": "x"}, undo, "{remove: true}"),
+            ("polls.answer", post, undo, "{withdraw: true}"),
+            ("social.vote", post, {"remove": 1}, "{value: 0}"),
+            ("git.create", {"name": "x"}, {"members": [other]}, "git.create {recps}"),
+            ("git.create", {"name": "x"}, {"reader": other}, "git.create {name, recps}"),
+            ("social.post", text, {"mentions": names}, "social.post {people}"),
+            ("git.issues.comment", post | text, {"mentions": names}, "comment {people}"),
+            ("groups.write", text | {"group": "Chat"}, {"people": names}, "write {mentions}"),
+            ("market.accounts.split", bill, {"payer": other}, "payer, weights, amounts}"),
+            ("market.accounts.split", bill, {"paidBy": other}, "payer, weights, amounts}"),
+        ]:
+            if not works_here(name):
+                continue
+            error = await refusal(site, name, members | guess)
+            assert (error.slug, error.hint.endswith(right)) == ("usage", True), (name, error.words)
+        for name, members in [
+            ("social.post", text | {"mentions": [{"link": other}], "members": 3, "undo": True}),
+            ("social.post", text | {"mentions": names, "people": names}),
+            ("social.subscribe", {"channel": "x", "undo": False, "remove": ["y"]}),
+            ("social.subscribe", {"channel": "x", "undo": True, "subscribed": False}),
+            ("circles.create", {"name": "Lane", "mentions": names, "members": 12}),
+            ("moderation.remove", person | {"remove": True}),
+            ("moderation.unblock", person | undo),
+        ]:
+            count = len(site.own_messages())
+            await site.call(name, members)
+            assert len(site.own_messages()) > count, members
+        own_bill = bill | {"payer": site.service.keyring.id}
+        assert "payer" not in (await refusal(site, "market.accounts.split", own_bill)).message
+
+    visit(scene)
+
+
+def test_the_commands_word_for_a_missing_argument_is_refused(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        dates = {"kind": "date", "title": "x", "options": ["2099-01-01", "2099-01-02"]}
+        poll = {"id": (await site.call("polls.ask", dates | {"zone": "UTC"}))["id"]}
+        for guess in ({"options": ["1"]}, {"option": "1"}, {"option": "1", "choices": []}):
+            error = await refusal(site, "polls.answer", poll | guess)
+            assert "polls.answer {choices}" in error.hint
+            assert "a bare number counts from 0" in error.hint
+        error = await refusal(site, "polls.outcome", poll | {"option": 1})
+        assert "a bare number counts from 0" in error.hint
+        error = await refusal(site, "social.vote", poll | {"emoji": "🌱"})
+        assert error.hint.endswith("social.vote {expression}")
+        count = len(site.own_messages())
+        await site.call("polls.answer", poll | {"choices": ["1"], "options": dates["options"]})
+        await site.call("polls.answer", poll | {"options": []})
+        await site.call("polls.answer", poll | {"withdraw": True, "option": "1"})
+        assert len(site.own_messages()) == count + 3
 
     visit(scene)
 

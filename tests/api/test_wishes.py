@@ -256,6 +256,58 @@ def test_a_dry_run_is_refused_like_the_real_call(visit: Any, writer: Any) -> Non
     visit(scene)
 
 
+def test_a_wish_counts_at_any_depth(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        ada = writer(1).id
+        for wish in ({"private": True}, {"to": [ada]}, {"dry_run": True}):
+            for options in (wish, {"more": wish}, [wish]):
+                await refusal(site, "social.post", {"text": "x", "options": options})
+                await refusal(site, "publish", {"content": POST, "options": options})
+        letter = {"people": [ada], "text": "x"}
+        await refusal(site, "private.write", letter | {"options": {"to": [writer(2).id]}})
+        await site.call("private.write", letter | {"options": {"private": True, "to": [ada]}})
+        await site.call("social.post", {"text": "x", "options": {"private": False, "retries": 2}})
+        await site.call("publish", POST | {"options": {"private": True}})
+        assert [*map(type, site.own_messages())] == [str, dict, dict]
+
+    visit(scene)
+
+
+@USES_GIT
+def test_an_empty_audience_does_not_mean_public(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        poll = {"kind": "proposal", "title": "x"}
+        event = {"title": "x", "start": "2099-01-01 10:00", "zone": "UTC"}
+        for name, members in [
+            ("git.create", {"name": "x", "recps": ""}),
+            ("polls.ask", poll | {"to": [""]}),
+            ("social.post", {"text": "x", "root": ""}),
+            ("social.post", {"text": "x", "root": "", "dryRun": True}),
+            ("gatherings.create", event | {"poll": ""}),
+            ("circles.create", {"name": "x", "group": ""}),
+            ("circles.create", {"name": "x", "continues": ""}),
+            ("publish", POST | {"recps": []}),
+            ("publish", {"content": POST, "recps": []}),
+        ]:
+            await refusal(site, name, members)
+        for place in ("circle", "group", "conversation"):
+            await site.post("/questions/new", poll | {"act": "ask", place: ""})
+            assert site.own_messages() == [], place
+        await site.post("/questions/new", poll | {"act": "ask"})
+        await site.call("circles.create", {"name": "Town", "group": None})
+        # The reference of 0.5.0 gives these defaults.
+        await site.call("polls.ask", poll | {"title": "y", "to": []})
+        await site.call("git.create", {"name": "x", "circle": ""})
+        await site.call("market.add", {"side": "have", "title": "x", "replaces": ""})
+        count = len(site.own_messages())
+        await site.call("polls.ask", poll | {"to": [], "circle": "Town"})
+        assert (site.own_messages()[0]["type"], len(site.own_messages())) == ("poll", count + 1)
+        await site.call("circles.create", {"name": "Lane", "private": True, "group": None})
+        await site.call("articles.publish", {"title": "x", "text": "x", "recps": []})
+
+    visit(scene)
+
+
 def test_the_query_of_a_url_is_not_dropped(visit: Any) -> None:
     async def scene(site: Any) -> None:
         grant = await site.call("lichen.createToken", {"name": "x", "scopes": ["call:social.post"]})

@@ -178,3 +178,8 @@ def test_version(lichen: Lichen) -> None:
 def test_synonyms_are_explained(command_name: str, lichen: Lichen) -> None:
     assert "Found a circle" in lichen(command_name, "circle", "new").out
     assert "connected peers" in lichen(command_name, "peers", "list").out
+
+
+def test_an_empty_circle_or_group_never_counts_as_none(lichen: Lichen) -> None:
+    result = lichen("git", "create", "notes", "--no-remote", "--circle", "")
+    assert (result.code, "It is empty" in result.err) == (Exit.USAGE, True)

@@ -54,7 +54,7 @@ def test_without_a_terminal_who_fits_is_listed(lichen: Lichen, client: Any, line
 def test_the_option_chooses(lichen: Lichen, client: Any) -> None:
     ended = lichen("post", "--mention", f"Anna={OTHER}", "--mention", "Bo=", "hi @Anna @Bo @Zoe")
     assert ended.code == Exit.DONE
-    assert "You know nobody called @Zoe" in ended.err
+    assert "Not recognised as a mention: @Zoe" in ended.err
     (options,) = published(client)
     assert options["people"] == {"Anna": OTHER, "Bo": None}
     assert lichen("post", "--mention", "Anna", "hi @Anna").code == Exit.USAGE

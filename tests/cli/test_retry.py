@@ -77,6 +77,13 @@ def test_a_text_is_given_back_whole(
     assert (piped.strip() if is_piped else arguments[-1]) == (text.strip() if is_piped else text)
 
 
+def test_a_refusal_gives_the_text_back_and_promises_no_remedy(lichen: Lichen, client: Any) -> None:
+    client.answers["social.post"] = ApiError("refused", "You are no longer in this circle.")
+    ended = lichen("post", "Hello")
+    assert ended.err.endswith("lichen post Hello\n")
+    assert "Once the problem is fixed" not in ended.err
+
+
 def test_a_text_that_looks_like_an_option_is_none(lichen: Lichen, client: Any) -> None:
     client.answers["social.post"] = FULL
     assert lichen("post", "--json", "--", "-x").fault["again"] == "lichen post -- -x"

@@ -308,6 +308,9 @@ def _blobs(service: Service) -> Iterator[Finding]:
 
 def _guard(service: Service) -> Iterator[Finding]:
     publishing = publishing_of(service.context)
+    # Nothing can be published while writing fails, which ``_disk`` reports.
+    if publishing.state == "allowed" and service.store.trouble is not None:
+        return
     verdict = {"paused": "fail", "allowed": "ok"}.get(publishing.state, "warn")
     yield Finding("publishing", verdict, publishing.words, publishing.remedy)
 

@@ -10,6 +10,7 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.installation import is_replaced
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.store.store import Store
 from lichen.version import __version__
 from lichen.words import N_, phrase_of
@@ -67,6 +68,18 @@ def _other_problems(service: Service) -> tuple[Problem, ...]:
     )
 
 
+def _guard_problems(service: Service) -> tuple[Problem, ...]:
+    """Return a warning while publishing waits for other computers. It is no failure."""
+    # A host and a pub report it in their own words.
+    if not service.shell.is_guarded or service.home.is_host or service.home.server_kind == "pub":
+        return ()
+    publishing = publishing_of(service.context)
+    if publishing.state != "guarded":
+        return ()
+    error = ApiError("refused", publishing.words, publishing.remedy)
+    return (Problem.of("publishing", error, is_failure=False),)
+
+
 async def get_health(service: Service, request: GetHealth) -> Health:
     """Return the state of the peer in one word."""
     status = health_of(service.store, needs_views=request.ready)
@@ -74,7 +87,7 @@ async def get_health(service: Service, request: GetHealth) -> Health:
     problems = _problems_by_feature(service)
     if failures := service.context.loops.problems():
         problems["tasks"] = tuple(Problem.of("tasks", failure.error) for failure in failures)
-    if others := _other_problems(service):
+    if others := _guard_problems(service) + _other_problems(service):
         problems["problems"] = others
     has_failure = any(problem.is_failure for group in problems.values() for problem in group)
     return Health(

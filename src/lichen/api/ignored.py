@@ -65,6 +65,19 @@ def texts_in(value: JsonValue) -> Iterator[str]:
             waiting += part.values() if isinstance(part, dict) else part
 
 
+def members_within(members: Members) -> Iterator[tuple[str, JsonValue]]:
+    """Yield these members and those of the objects in their values, at any depth."""
+    yield from members
+    waiting = [value for _member, value in members]
+    while waiting:
+        part = waiting.pop()
+        if isinstance(part, dict):
+            yield from part.items()
+            waiting += part.values()
+        elif isinstance(part, list):
+            waiting += part
+
+
 def _members(name: str, args: Sequence[JsonValue]) -> Members:
     """Return the members of a call, without a content, which is signed as given."""
     objects = [arg for arg in args if isinstance(arg, dict)]

@@ -4,12 +4,19 @@
 
 - for privacy, if its name says so, or if it holds the id of a private message or group;
 - for certain readers, if it names people or a private group;
-- for another call, if it asks for a dry run, is named like a flag in ``flags.py``, is a bare
-  argument, or is a member of the method in the query of a URL.
+- for another call, if it asks for a dry run, is listed in ``flags.py``, is a bare argument, or is a
+  member of the method in the query of a URL.
 
-Anything else is harmless. The table of methods applies ``heeded`` to each, so the rule holds on
-every way in, and for the typed methods of installed apps. ``node/wishes.py`` enforces it where
-messages are signed. A dry run signs nothing, so the contents that it returns are judged instead.
+Privacy, readers and a dry run count at any depth, as in ``options: {private: true}``. Anything else
+is harmless, and released programs may rely on its being ignored.
+
+An empty member that chooses the readers is a wish for privacy too: it may come from an unset
+variable, so it does not mean "public". That excludes a documented default, which released programs
+may spell out.
+
+The table of methods applies ``heeded`` to each, so the rule holds on every way in, and for the
+typed methods of installed apps. ``node/wishes.py`` enforces it where messages are signed. A dry run
+signs nothing, so the contents that it returns are judged instead.
 """
 
 import json
@@ -18,11 +25,11 @@ from contextlib import aclosing, suppress
 from functools import partial
 from typing import NamedTuple, cast
 
-from msgspec.structs import astuple, replace
+from msgspec.structs import astuple, fields, replace
 
 from lichen.api import publishers
-from lichen.api.flags import FLAGS
-from lichen.api.ignored import Ignored, Members, declared_by, ignored_in, texts_in
+from lichen.api.flags import ARGUMENTS, ELSEWHERE, FLAGS, MEANINGS, OPPOSITES, REMOVING, Meaning
+from lichen.api.ignored import Ignored, Members, declared_by, ignored_in, members_within, texts_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_cloaked_id, is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
@@ -34,20 +41,23 @@ from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
 PEOPLE = frozenset(
-    {"to", "recps", "recipient", "recipients", "readers", "invite", "people", "person"}
+    {"to", "recps", "recipient", "recipients", "reader", "readers", "invite", "people", "person"}
 )
 GROUP = frozenset({"group", "groupid"})
 CIRCLE = frozenset({"circle", "circleid"})
 PRIVACY = frozenset({"private", "encrypt", "encrypted"}) | PEOPLE | GROUP | CIRCLE
 """The flags with which commands restrict the readers, and their usual synonyms."""
+AUDIENCE = ("circle", "group", "to", "root", "poll", "continues", "replaces")
+"""The members of built-in methods that name the readers, or a message whose readers are taken."""
 PUBLIC = "public"
 """The one flag that asks for privacy by being false."""
 DRY_RUN = "dryrun"
 _FALSE = (False, "false")  # the command line of ssb-server sends text
+_TRUE = (True, "true")
 
 
 class Flag(NamedTuple):
-    """A member of a call that is named like a flag of the method's command.
+    """A member of a call that its method lacks, and that ``flags.py`` lists.
 
     ``right`` is what the caller must send instead, in the notation of ``FLAGS``.
     """
@@ -71,9 +81,11 @@ def heeded(name: str, method: Method) -> Method:
 
 def _run(name: str, method: Method, call: Call) -> AsyncGenerator[Item]:
     ignored = ignored_in(name, method, call)
+    sent = members_in(call.args, getattr(method.request, "POSITIONAL", ()))
+    read = {member: sent[member] for member in declared_by(name, method) if member in sent}
     # Some methods refuse even an empty ``recps``, and that refusal needs its hint too.
-    if any(ignored) or "recps" in members_in(call.args, ()):
-        return _run_heeding(name, method, call, ignored)
+    if any(ignored) or "recps" in sent or _empty_audience(name, method, read):
+        return _run_heeding(name, method, call, ignored, read)
     return method.run(call)
 
 
@@ -120,6 +132,60 @@ def _flags(name: str, method: Method, unknown: Members) -> list[Flag]:
     return flags
 
 
+def _words_of_siblings(name: str, method: Method, peer: Peer, unknown: Members) -> list[Flag]:
+    """Return the members with which another method would sign something that this call does not."""
+    elsewhere = {_word(word): right for word, right in ELSEWHERE.get(name, {}).items()}
+    own_flags = {*map(_word, FLAGS.get(name, ())), *(["remove"] if name in REMOVING else [])}
+    flags = []
+    for member, sent in unknown:
+        word = _word(member)
+        # The owner as the payer is what the method assumes.
+        if name not in publishers.PUBLISHING or word in own_flags or sent == peer.id:
+            continue
+        value = True if sent in _TRUE else sent
+        right = elsewhere.get(word)
+        for meaning in MEANINGS:
+            if word in meaning.words and isinstance(value, meaning.kind):
+                right = _expression_of(meaning, name, method)
+        if right and _asks(value):
+            flags.append(Flag(member, value, right))
+    return flags
+
+
+def _expression_of(meaning: Meaning, name: str, method: Method) -> str | None:
+    """Return what to send for a meaning, as in ``FLAGS``; None if the method cannot express it."""
+    listed = FLAGS.get(name, {}) | OPPOSITES.get(name, {}) | ELSEWHERE.get(name, {})
+    defaults = _defaults(method)
+    for word in meaning.known_as:
+        if word in listed:
+            return listed[word]
+        if isinstance(defaults.get(word), meaning.kind):
+            return f"{word}: true" if meaning.kind is bool else word
+    return None
+
+
+def _misnamed_arguments(name: str, unknown: Members, read: Mapping[str, JsonValue]) -> list[Flag]:
+    """Return the members that have the command's word for an argument that the call lacks."""
+    words, settling = ARGUMENTS.get(name, ((), ()))
+    if any(read.get(member) for member in settling):
+        return []
+    return [Flag(member, value, settling[0]) for member, value in unknown if _word(member) in words]
+
+
+def _opposites(name: str, unknown: Members) -> list[Flag]:
+    """Return the members that ``OPPOSITES`` lists with their value, each as a flag that is set."""
+    flags = []
+    for statement, right in OPPOSITES.get(name, {}).items():
+        path, _, written = statement.partition(": ")
+        value: JsonValue = dict(unknown)
+        for member in path.split("."):
+            value = value.get(member) if isinstance(value, dict) else None
+        # A URL and the command line of ssb-server send text.
+        if value in (json.loads(written), written):
+            flags.append(Flag(path, value=True, right=right))
+    return flags
+
+
 def _refuse_flags(name: str, method: Method, call: Call, flags: Sequence[Flag]) -> None:
     """Raise ApiError for a flag unless the call does what it asks for anyway."""
     if not flags:
@@ -150,11 +216,12 @@ def _is_met(flag: Flag, request: Mapping[str, object]) -> bool:
 
 
 async def _run_heeding(
-    name: str, method: Method, call: Call, ignored: Ignored
+    name: str, method: Method, call: Call, ignored: Ignored, read: Mapping[str, JsonValue]
 ) -> AsyncGenerator[Item]:
-    _refuse_flags(name, method, call, _flags(name, method, ignored.members + ignored.query))
-    sent = members_in(call.args, getattr(method.request, "POSITIONAL", ()))
-    read = {member: sent[member] for member in declared_by(name, method) if member in sent}
+    unknown = ignored.members + ignored.query
+    flags = _flags(name, method, unknown) + _misnamed_arguments(name, unknown, read)
+    flags += _opposites(name, unknown) + _words_of_siblings(name, method, call.peer, unknown)
+    _refuse_flags(name, method, call, flags)
     is_dry_run = _asks(read.get("dryRun"))
     wishes = await _wishes(name, method, call.peer, ignored, read)
     if wishes.other_call and name in publishers.PUBLISHING:
@@ -169,7 +236,7 @@ async def _run_heeding(
                 yield next_items[0]
     except ApiError as error:
         wishes.end()
-        if "recps" in sent and _is_bare_refusal(name, error):
+        if "recps" in members_in(call.args, ()) and _is_bare_refusal(name, error):
             error.hint = publishers.private_call(name)
         raise
     # Not after a cancellation, because shielded work then goes on to sign.
@@ -218,10 +285,14 @@ async def _wishes(
     """Return the wishes among the ignored parts of a call. ``read`` are its other members."""
     wishes = Wishes(allows_marks=name in publishers.WITH_MARKS)
     wishes.other_call = _other_call(name, method, ignored, read)
-    for member, value in ignored.members + ignored.query:
-        plain_name = _word(member)
+    if empty_member := _empty_audience(name, method, read):
+        wishes.privacy = _not_for_everybody(name, empty_member)
+    unknown = ignored.members + ignored.query
+    for member, value in unknown:
         if _holds_private_id(peer, value):
             wishes.privacy = _not_private(name, member)
+    for member, value in members_within(unknown):
+        plain_name = _word(member)
         if plain_name == DRY_RUN or not _is_wish(member, value):
             continue
         is_repeated = any(
@@ -242,6 +313,32 @@ async def _wishes(
     return wishes
 
 
+def _empty_audience(name: str, method: Method, read: Mapping[str, JsonValue]) -> str | None:
+    """Return an empty member that chooses the readers; None if there is none, or one is filled."""
+    if name not in publishers.PUBLISHING:
+        return None
+    # Other methods declare ``recps`` only to refuse or ignore it.
+    choosing = (*AUDIENCE, "recps") if name in publishers.TAKE_RECPS else AUDIENCE
+    given = {member: read[member] for member in choosing if read.get(member) is not None}
+    is_filled = any(text.strip() for text in texts_in([*given.values()]))
+    if is_filled:
+        return None
+    defaults = _defaults(method)
+    return next((member for member in given if given[member] != defaults.get(member)), None)
+
+
+def _defaults(method: Method) -> dict[str, object]:
+    """Return the defaults of a typed method's members, with a list in place of an empty tuple."""
+    declared = fields(method.request) if method.request else ()
+    defaults = {
+        field.encode_name: field.default_factory()
+        if callable(field.default_factory)
+        else field.default
+        for field in declared
+    }
+    return {member: [] if default == () else default for member, default in defaults.items()}
+
+
 def _other_call(
     name: str, method: Method, ignored: Ignored, read: Mapping[str, JsonValue]
 ) -> ApiError | None:
@@ -251,7 +348,7 @@ def _other_call(
         if member in declared and (_asks(value) or member != "dryRun"):
             hint: str = N_("Put it into the JSON body of the request, not into the URL.")
             return ApiError("usage", _would_ignore(name, member), hint)
-    for member, value in ignored.members + ignored.query:
+    for member, value in members_within(ignored.members + ignored.query):
         if _word(member) == DRY_RUN and _asks(value) and not _asks(read.get("dryRun")):
             hint = publishers.dry_call(name, member, declared)
             return ApiError("usage", _would_ignore(name, member), hint)
@@ -320,9 +417,25 @@ def _not_private(name: str, member: str) -> ApiError:
     return ApiError("usage", message, publishers.private_call(name))
 
 
+def _not_for_everybody(name: str, member: str) -> ApiError:
+    message = N_(
+        "{member} is empty, so {method} would publish without encryption.",
+        method=name,
+        member=member,
+    )
+    return ApiError("usage", message, N_("To publish for everybody, leave it out."))
+
+
 def _instead(name: str, right: str) -> str:
     """Return the hint for a whole call, or for members of this method."""
-    return N_("Instead, call: {call}", call=right if "{" in right else f"{name} {{{right}}}")
+    call = right if "{" in right else f"{name} {{{right}}}"
+    # The caller probably has a number as ``poll show`` prints it, which would pick the next option.
+    if right == "choices":
+        return N_(
+            'Instead, call: {call}. Give each as a text, such as "1": a bare number counts from 0.',
+            call=call,
+        )
+    return N_("Instead, call: {call}", call=call)
 
 
 def _would_ignore(name: str, member: str) -> str:

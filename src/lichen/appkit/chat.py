@@ -64,6 +64,7 @@ from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import is_msg_id
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
+from lichen.node.interface.correspondents import correspondents
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
@@ -77,6 +78,7 @@ from lichen.sdk.mentions import AmbiguousNamesError, choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
 from lichen.store.errors import StoreError
 from lichen.text.chat import chat_words
+from lichen.text.names import linked_names
 from lichen.words import N_
 
 FORM_ID_CHARACTERS_MAX = 60
@@ -229,7 +231,7 @@ class Line(msgspec.Struct, frozen=True):
                 post.is_edited,
                 post.is_deleted,
                 post.hidden_by,
-                faces.get(post.feed),
+                [*map(faces.get, (post.feed, *_mentioned_in(post)))],
             )
             for post in (self.post, self.answered)
             if post
@@ -306,6 +308,10 @@ def _with_joins(
                 lines[gap], joins=notes_in_gap[gap], day=line_heading, is_continued=False
             )
     return new_lines, notes_in_gap[-1]
+
+
+def _mentioned_in(post: PrivatePost) -> list[FeedId]:
+    return [FeedId(feed) for _start, _end, _label, feed in linked_names(post.said.text)]
 
 
 def _people_in(
@@ -412,6 +418,9 @@ class Chat(msgspec.Struct, frozen=True):
 
         # The page also names the readers whose keys a host keeps, since that host can read too.
         people = _people_in(window, lines, form.said, answered) | (hosts.keys() & self.readers)
+        # A mention shows what tells a reader from a namesake.
+        mentioned = {feed for post in window.posts for feed in _mentioned_in(post)}
+        people |= mentioned.intersection(self.readers)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in strangers)]
         moved = await asyncio.to_thread(self._old_readers)
         refs = [self.group] if self.group else self.readers
@@ -492,7 +501,7 @@ class Chat(msgspec.Struct, frozen=True):
         """
         peer = self.visit.peer
         is_joined = self.group or peer.private.has_written_to(self.readers)
-        return set() if is_joined else {*self.readers} - peer.known()
+        return set() if is_joined else {*self.readers} - correspondents(peer)
 
     def _read_lines(self, read: Callable[[int], Window]) -> tuple[Window, int, list[Line]]:
         """Return the window, the number of messages that was asked of ``read``, and the lines."""

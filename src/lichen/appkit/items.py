@@ -1,5 +1,5 @@
 """What apps need of an *item*, a form that a browser's outbox sends until it is confirmed."""
 
-from lichen.node.items import NotYetError, pending_item
+from lichen.node.items import NotYetError, OvertakenError, pending_item
 
-__all__ = ["NotYetError", "pending_item"]
+__all__ = ["NotYetError", "OvertakenError", "pending_item"]

@@ -6,9 +6,10 @@ has signed, or it would sign that again. A *view*, an index of the log, can lag 
 therefore reads the owner's feed itself, or first checks that its view has all of it.
 """
 
-import asyncio
 from collections.abc import Iterator
+from functools import partial
 
+from lichen.appkit.indexing import is_indexed_soon
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.revisions import DELETIONS, original_of
@@ -21,9 +22,12 @@ from lichen.words import N_
 
 async def require_own_feed_indexed(peer: Peer, view: str) -> None:
     """Raise ApiError unless a private view has all of the owner's messages."""
-    await peer.private.folded(view)
-    last = peer.log.received(peer.id)
-    if await asyncio.to_thread(peer.private.views.indexed_to, view, peer.id) < last:
+
+    def has_own_feed() -> bool:
+        last = peer.log.received(peer.id)
+        return peer.private.views.indexed_to(view, peer.id) >= last
+
+    if not await is_indexed_soon(peer, partial(peer.private.folded, view), has_own_feed):
         raise ApiError("refused", N_("Some messages of this circle are not indexed yet."))
 
 

@@ -20,7 +20,7 @@ import msgspec
 
 from lichen.node.times.moments import WeekdayOrMonthError, refuse_unless_english, weekday_or_month
 from lichen.sdk import ApiError, Zone, parse_day, parse_time, parse_zone
-from lichen.words import N_, moment_at
+from lichen.words import N_, Words, moment_at
 
 MINUTE_MS = 60_000
 _AM = r"a\.? ?m\.?|ص|صباح\S*"
@@ -161,6 +161,19 @@ def whole_day(day: dt.date, zone: Zone) -> Span:
 def end_of_day(day: dt.date, zone: Zone) -> int:
     """Return the first moment of the next day."""
     return whole_day(day + dt.timedelta(days=1), zone).start_ms
+
+
+def clock_in_full(time: dt.time, words: Words) -> str:
+    """Return a time of day, before noon with words such as "in the morning".
+
+    In a preview, these reveal a "7" that was meant for the evening.
+    """
+    from babel.dates import format_time  # noqa: PLC0415 (slow to import)
+
+    clock = words.clock(time)
+    if time >= dt.time(12):
+        return clock
+    return f"{clock} ({format_time(time, 'BBBB', locale=words.locale)})"
 
 
 def last_minute(day: dt.date, zone: Zone) -> int:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
@@ -49,6 +50,7 @@ class LichenCommand(click.Command):
         rest = super().parse_args(ctx, args)
         for param in self.params:
             _refuse_nan(ctx, param)
+            _refuse_empty_audience(ctx, param)
         return rest
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -67,6 +69,17 @@ def _refuse_nan(ctx: click.Context, param: click.Parameter) -> None:
     value = ctx.params.get(param.name or "")
     if isinstance(param.type, click.FloatRange) and isinstance(value, float) and math.isnan(value):
         raise click.BadParameter(_("That is not a number."), ctx, param)
+
+
+def _refuse_empty_audience(ctx: click.Context, param: click.Parameter) -> None:
+    """Refuse an empty circle or group that would count as none, as from an unset shell variable."""
+    name = param.name or ""
+    is_typed = ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE
+    counts_as_none = param.default == "" and ctx.params.get(name) == ""
+    if {"--circle", "--group"} & {*param.opts} and is_typed and counts_as_none:
+        raise click.BadParameter(
+            _("It is empty. Give a name, or leave the option out."), ctx, param
+        )
 
 
 class CommandGroup(click.Group):

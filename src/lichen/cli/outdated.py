@@ -14,6 +14,10 @@ _RESTART_BY_HAND = N_(
     "Restart it: press Ctrl-C in its terminal, and start Lichen again. For a service: lichen "
     "service install"
 )
+_RESTART_SERVER = N_(
+    "Restart it: restart its service, or press Ctrl-C in its terminal and start it again."
+)
+"""``lichen service`` is only for a peer, and ``lichen stop`` for no server up to version 0.5.0."""
 
 
 async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
@@ -27,29 +31,38 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
     except ApiError as error:
         if not peer.link.is_open and await is_running(home):  # it cannot import its methods
             message = N_("Lichen is running but does not answer. This can happen after an update.")
-            raise ApiError(error.slug, message, _RESTART_BY_HAND) from error
+            raise ApiError(error.slug, message, _restart_hint(home, has_stop=False)) from error
         if not is_missing_method(error):
             return None  # the command's own call reports it
-        return _other_version(_UNREPORTED)
+        return _other_version(home, _UNREPORTED)
     if health.version != __version__:
-        return _other_version(health.version or _UNREPORTED)
-    return replaced_error() if health.is_replaced else None
+        return _other_version(home, health.version or _UNREPORTED)
+    if not health.is_replaced:
+        return None
+    return ApiError("failed", replaced_error().message, _restart_hint(home, has_stop=True))
 
 
-def _other_version(running: str) -> ApiError:
+def _other_version(home: Home, running: str) -> ApiError:
     message = N_(
         "Lichen {running} is running, but Lichen {installed} is installed.",
         running=running,
         installed=__version__,
     )
-    return ApiError("failed", message, _RESTART_BY_HAND if running == _UNREPORTED else RESTART)
+    return ApiError("failed", message, _restart_hint(home, has_stop=running != _UNREPORTED))
+
+
+def _restart_hint(home: Home, *, has_stop: bool) -> str:
+    """Return how to restart what runs in a folder. ``has_stop``: a peer obeys ``lichen stop``."""
+    if home.server_kind is not None:
+        return _RESTART_SERVER
+    return RESTART if has_stop else _RESTART_BY_HAND
 
 
 def explain(error: ApiError, outdated: ApiError) -> None:
     """Make the restart the remedy of an error that an outdated peer may have caused."""
     if is_missing_method(error):
         error.message = N_("The running Lichen does not have this feature yet.")
-    if error.slug == "failed" and not error.hint:
+    if error.slug == "failed" and error.hint in {"", RESTART}:
         error.hint = outdated.hint
 
 
@@ -60,7 +73,7 @@ def server_refusal(error: ApiError, home: Home) -> NotForServer | None:
     if home.server_kind == "room":
         return not_for_room()
     return NotForServer(
-        error.slug,
+        "refused",
         N_("This is the folder of a pub, which does not have this command."),
         N_("For the commands of a pub, see: lichen pub --help"),
     )

@@ -302,7 +302,10 @@ class Unpublished(ApiError):  # noqa: N818 (the name states the problem)
 
 
 def _print_retry(error: Unpublished) -> None:
-    if error.is_certain:
+    # A refusal may be final, and says itself what would lift it.
+    if error.slug == Exit.REFUSED.slug:
+        message = _("Nothing was published. So that nothing is lost, here is your command:")
+    elif error.is_certain:
         message = _("Nothing was published. Once the problem is fixed, run this to publish it:")
     else:
         message = _(

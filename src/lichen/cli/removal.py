@@ -17,7 +17,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.boxes.hidden import Hidden
 from lichen.node.errors import ApiError
 from lichen.node.interface.disk_usage import FeedSize, Space
-from lichen.node.interface.requests import Request
+from lichen.node.interface.requests import Published, Request
 
 NAMED_MAX = 8
 """The most people listed for an affected item that has no name."""
@@ -51,6 +51,14 @@ class _PreviewRemoval(Request[_Preview]):
     id: str
 
 
+class _Block(Request[Published]):
+    METHOD = "moderation.block"
+
+    id: str
+    reason: str = ""
+    private: bool = False
+
+
 class _Remove(Request[Space]):
     METHOD = "moderation.remove"
 
@@ -80,6 +88,13 @@ async def block_and_remove(
     if not (is_sure or out.confirm(_("Block and remove?"))):
         hint = _("To block and remove without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("Nobody was blocked, and nothing was removed."), hint)
+    # ``_Remove`` would block too, but a block that is refused must not follow "Removing…".
+    if is_private or not preview.feed.is_blocked:
+        try:
+            await session.ask(_Block(feed, reason, is_private))
+        except ApiError as error:
+            if error.slug != Exit.LIMIT.slug:  # on a full disk, ``_Remove`` first makes space
+                raise
     out.progress(_("Removing…"))
     space = await session.ask(_Remove(feed, reason, is_private))
     out.info(_("They are blocked, and none of their messages are on this computer."))

@@ -8,6 +8,7 @@ from collections.abc import Callable, Container, Iterable
 from typing import cast
 
 from lichen.feed.message import FeedId
+from lichen.node.interface.correspondents import correspondents
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
 
@@ -23,7 +24,8 @@ def is_unasked(author: FeedId, known: Container[FeedId], *, is_answer: bool = Fa
 
 def is_request_among(peer: Peer, author: FeedId, readers: Iterable[str]) -> bool:
     """Return whether a direct message for these people is a request. Thread-safe."""
-    return is_unasked(author, peer.known(), is_answer=peer.private.has_written_to(readers))
+    is_answer = peer.private.has_written_to(readers)
+    return is_unasked(author, correspondents(peer), is_answer=is_answer)
 
 
 def is_request(peer: Peer, opened: Opened) -> bool:

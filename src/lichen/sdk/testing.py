@@ -16,6 +16,7 @@ import subprocess
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from functools import cache
 from importlib import import_module
 from itertools import permutations
 from pathlib import Path
@@ -23,7 +24,7 @@ from tempfile import TemporaryDirectory
 from typing import overload
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode
-from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
+from urllib.request import HTTPCookieProcessor, HTTPSHandler, ProxyHandler, build_opener
 from urllib.request import Request as HttpRequest
 
 import msgspec
@@ -42,6 +43,7 @@ from lichen.node.runtime.service import Service
 from lichen.people.network import BLOCKS
 from lichen.program.web_server import WebServer, open_web
 from lichen.store.log import Stored
+from lichen.system.sockets import client_tls
 from lichen.words import add_locale
 
 __all__ = ["Response", "RunningPeer", "peers"]
@@ -49,6 +51,8 @@ __all__ = ["Response", "RunningPeer", "peers"]
 TIMEOUT_S = 60.0
 """How long one step may take, including the wait for replication."""
 POLL_S = 0.01
+_shared_tls = cache(client_tls)
+"""Without a context, each opener of urllib loads the system's authorities, even for plain HTTP."""
 
 
 class Response(msgspec.Struct, frozen=True):
@@ -68,7 +72,8 @@ class RunningPeer:
         self._service_as_is = service
         self._client = OfflineClient(service)
         self._web = web
-        self._browser = build_opener(ProxyHandler({}), HTTPCookieProcessor())
+        https = HTTPSHandler(context=_shared_tls())
+        self._browser = build_opener(ProxyHandler({}), https, HTTPCookieProcessor())
         self._is_logged_in = False
 
     @property

@@ -12,6 +12,7 @@ from lichen.cli import settings
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
+from lichen.program.commands.peer.detached import save_given
 from lichen.program.commands.peer.status import redact
 
 Lichen = Callable[..., Any]
@@ -59,6 +60,33 @@ def test_an_existing_peer_saves_its_choices_and_keeps_its_network(
     assert told(lichen, "pubs") == (False, "saved")
     assert lichen("config", "set", "network-key", KEY).code == Exit.WRONG_KEY
     assert not (home / "config.toml").exists()
+
+
+@pytest.mark.parametrize("command", ["lan circles", "config set lan circles"])
+def test_circles_replaces_the_line_in_the_file(lichen: Lichen, home: Path, command: str) -> None:
+    lichen("whoami")
+    file = write(home, b'port = 8010\nlan = "off"')
+    lichen(*command.split())
+    assert file.read_text("utf-8") == "port = 8010\n"
+    assert lichen("config", "get", "lan", "--origin").out.startswith("circles\tsaved")
+
+
+@pytest.mark.parametrize("has_identity", [False, True])
+@pytest.mark.parametrize("is_for_service", [False, True])
+def test_circles_holds_before_the_first_start_without_a_line(
+    lichen: Lichen, home: Path, has_identity: bool, is_for_service: bool
+) -> None:
+    file = write(home, b'lan = "off"')
+    if has_identity:
+        lichen("whoami", "--home", str(home / "other"))
+        (home / "other" / "secret").rename(home / "secret")
+    if is_for_service:
+        save_given(Session(Output(is_json=False), {"home": str(home), "lan": "circles"}))
+    else:
+        lichen("config", "set", "lan", "circles")
+    assert file.read_text("utf-8") == ""
+    assert lichen("config", "get", "lan").out == "circles\n"
+    assert (home / "secret").exists() == has_identity
 
 
 def test_start_gets_what_the_file_sets(

@@ -178,7 +178,7 @@ async def publish_text[Result: "Published | PublishedPrivately"](
         if not any(circle_name.startswith(name) for circle_name in revealed)
     ]
     if unknown := [f"@{safe_line(name, 40)}" for name in unmatched]:
-        note = _("You know nobody called {names}: this stays plain text.")
+        note = _("Not recognised as a mention: {names}. This stays plain text.")
         out.info(note.format(names=", ".join(unknown)))
         if meant := await _suggested_names(client, unmatched):
             out.info(_("Did you mean: {choices}").format(choices=", ".join(meant)))
