@@ -1,5 +1,6 @@
 """What must hold in every story of expenses. Each check takes a seed, which a failure prints."""
 
+from collections import defaultdict
 from collections.abc import Iterable
 from decimal import Decimal
 from random import Random
@@ -7,13 +8,19 @@ from random import Random
 from expense_circles import History
 from expense_count import Debts, balances_of, count_debts
 from expense_stories import UNITS, People, Story, Written, random_people
+from msgspec.structs import replace
 
 from lichen.apps.market.expenses.bills import divide
-from lichen.apps.market.expenses.content import Envelope, Message, parse_message, tag_of
+from lichen.apps.market.expenses.content import (
+    Envelope,
+    Message,
+    encode_message,
+    parse_message,
+    tag_of,
+)
 from lichen.apps.market.expenses.ledger import Ledger
 from lichen.apps.market.expenses.roster import Roster, read_roster, roster_of
 from lichen.feed.circles import read_circle
-from lichen.feed.message import FeedId
 from lichen.feed.shared_expenses import sharing_circles
 
 
@@ -82,41 +89,39 @@ def check_objections(seed: int) -> None:
         assert not any(person in after.balances(unit) for unit in UNITS), seed
 
 
-def check_plan(seed: int) -> None:
-    """The plan is short, spares others a leaver's debt, holds while people pay, and ends at 0."""
+def check_credit(seed: int) -> None:
+    """Nobody else's version takes a bill from a first payer who has written and kept it."""
     rng, people, story, ledger = _begin(seed)
-    debts = count_debts(people, story.messages)
-    for unit in UNITS:
-        plan = dict(ledger.plan(unit))
-        uneven = ledger.balances(unit).keys()
-        if uneven and uneven <= people.present:
-            assert len(plan) < len(uneven), seed
-        leavers = {*people.person_by_key.values()} - people.present
-        if not any(_owed(debts, unit, leaver, other) for leaver in leavers for other in leavers):
-            for (debtor, creditor), amount in plan.items():
-                if leavers & {debtor, creditor}:
-                    assert amount <= _owed(debts, unit, debtor, creditor), seed
+    for name, bill in ledger.bills.items():
+        first_payer = ledger.roster.person_by_tag[name.payer]
+        others = [key for key, person in people.person_by_key.items() if person != first_payer]
+        author = people.person_by_key[bill.current.author]
+        if author == bill.payer == first_payer and not bill.is_deleted:
+            thief = rng.choice(others)
+            claim = encode_message(bill.current) | {"paidBy": tag_of(thief)}
+            claims = [story.write(thief, claim | {"version": number}) for number in (1, 2, 99)]
+            assert ledger.with_messages(parsed(claims)).bills[name].current == bill.current, seed
 
-        while plan:
-            (debtor, creditor), due = rng.choice(sorted(plan.items()))
-            amount = rng.choice([due, due, rng.randint(1, due)])
-            payment = {
-                "type": "market/bill",
-                "payer": tag_of(debtor),
-                "id": f"p{len(story.messages)}",
-                "version": 1,
-                "unit": unit,
-                "total": str(Decimal(amount).scaleb(-3)),
-                "date": f"2027-01-0{rng.randint(1, 9)}",
-                "shares": {tag_of(creditor): 1},
-                "kind": rng.choice(["payment", "waiver"]),
-            }
-            author = rng.choice([debtor, creditor])
-            ledger = ledger.with_messages(parsed([story.write(author, payment)]))
-            plan[debtor, creditor] -= amount
-            plan = {pair: rest for pair, rest in plan.items() if rest}
-            assert ledger.plan(unit) == plan, seed
-        assert ledger.balances(unit) == {}, seed
+
+def check_plan(seed: int) -> None:
+    """People settle up, enter more bills, and settle up again. Some may leave in between.
+
+    Each plan is short, asks nothing beyond a balance, holds while people pay, and ends at zero.
+    """
+    rng, people, story, ledger = _begin(seed)
+    for unit in UNITS:
+        ledger = _settle_up(ledger, unit, story, rng, seed)
+    # An objection for somebody holds once they leave, which would open a settled bill again.
+    named_tags = {message.content.get("for") for message in story.messages if message.is_valid}
+    objected_for = {ledger.roster.person_by_tag.get(tag or "") for tag in named_tags}
+    for month in ("2027-02", "2027-03"):
+        open_debts = count_debts(people, story.go_on(month))
+        people.present -= {rng.choice(sorted(people.person_by_key))} - objected_for
+        roster = replace(ledger.roster, present=frozenset(people.present))
+        ledger = Ledger(roster).with_messages(parsed(story.messages))
+        for unit in UNITS:
+            _assert_leavers_settle_with_partners(ledger, unit, open_debts, seed)
+            ledger = _settle_up(ledger, unit, story, rng, seed)
 
 
 def check_continuations(seed: int) -> None:
@@ -143,7 +148,14 @@ def check_continuations(seed: int) -> None:
             _assert_counted(ledger, people, story.messages, seed)
 
 
-CHECKS = (check_balances, check_shares, check_objections, check_plan, check_continuations)
+CHECKS = (
+    check_balances,
+    check_shares,
+    check_objections,
+    check_credit,
+    check_plan,
+    check_continuations,
+)
 
 
 def _begin(seed: int) -> tuple[Random, People, Story, Ledger]:
@@ -169,5 +181,58 @@ def _people_of(roster: Roster) -> People:
     return People(dict(roster.person_by_key), set(roster.present), set(roster.updated))
 
 
-def _owed(debts: Debts, unit: str, debtor: FeedId, creditor: FeedId) -> int:
-    return debts.get((unit, debtor, creditor), 0) - debts.get((unit, creditor, debtor), 0)
+def _settle_up(ledger: Ledger, unit: str, story: Story, rng: Random, seed: int) -> Ledger:
+    """Make the proposed payments in any order, some in parts, and return the ledger after them."""
+    plan = dict(ledger.plan(unit))
+    balances = ledger.balances(unit)
+    assert len(plan) < len(balances) or not plan, seed
+    # So whoever is even has no payment, and nobody passes on the money of somebody else.
+    for debtor, creditor in plan:
+        assert balances.get(debtor, 0) < 0 < balances.get(creditor, 0), seed
+
+    while plan:
+        (debtor, creditor), due = rng.choice(sorted(plan.items()))
+        amount = rng.choice([due, due, rng.randint(1, due)])
+        payment = {
+            "type": "market/bill",
+            "payer": tag_of(debtor),
+            "id": f"p{len(story.messages)}",
+            "version": 1,
+            "unit": unit,
+            "total": str(Decimal(amount).scaleb(-3)),
+            "date": f"2027-0{rng.randint(1, 4)}-0{rng.randint(1, 9)}",
+            "shares": {tag_of(creditor): 1},
+            "kind": rng.choice(["payment", "waiver"]),
+        }
+        author = rng.choice([debtor, creditor])
+        ledger = ledger.with_messages(parsed([story.write(author, payment)]))
+        plan[debtor, creditor] -= amount
+        plan = {pair: rest for pair, rest in plan.items() if rest}
+        assert ledger.plan(unit) == plan, seed
+    assert ledger.balances(unit) == {}, seed
+    return ledger
+
+
+def _assert_leavers_settle_with_partners(
+    ledger: Ledger, unit: str, open_debts: Debts, seed: int
+) -> None:
+    """A leaver turns to others only if leavers use up the balances of their partners in open bills.
+
+    ``open_debts`` are those of the bills since everybody was last even.
+    """
+    partners: defaultdict[str, set[str]] = defaultdict(set)
+    for (debt_unit, person, payer), amount in open_debts.items():
+        if debt_unit == unit and amount:
+            partners[person].add(payer)
+            partners[payer].add(person)
+    plan = ledger.plan(unit)
+    present = ledger.roster.present
+    among_members = [pair for pair in plan if present.issuperset(pair)]
+    for debtor, creditor in plan:
+        assert partners[debtor], seed
+        assert partners[creditor], seed
+        if creditor not in partners[debtor]:
+            if debtor not in present:
+                assert partners[debtor].isdisjoint(payee for _, payee in among_members), seed
+            if creditor not in present:
+                assert partners[creditor].isdisjoint(payer for payer, _ in among_members), seed

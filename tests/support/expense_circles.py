@@ -30,6 +30,10 @@ class Street:
     updated: set[FeedId] = field(default_factory=set)
     replaced: dict[FeedId, FeedId] = field(default_factory=dict)
 
+    def holds(self, key: FeedId | None) -> bool:
+        """Return whether somebody has followed this circle, or founded it and was followed."""
+        return key in self.joined and self.joined != {self.steward}
+
     def shared_line(self) -> list[Street]:
         """Return this circle, and those before it as far as deputies have continued them."""
         parent = self.parent
@@ -82,18 +86,37 @@ class History:
         return People(person_by_key, present, updated & {*person_by_key.values()})
 
     def _present(self, in_force: list[Street]) -> set[FeedId]:
+        latest = self._latest(in_force, None)
+        staying = {
+            key
+            for key in self._staying(latest)
+            if key in self._staying(self._latest(in_force, key))
+        }
+        known = set().union(*(street.ever_members for street in latest.shared_line()))
+        newcomers: set[FeedId] = set()
+        for street in in_force:
+            doubles = set(staying)
+            for old, new in street.replaced.items():
+                doubles |= {new} if old in doubles else set()
+            newcomers |= street.members - street.left - known - doubles
+        return staying | newcomers
+
+    def _latest(self, in_force: list[Street], key: FeedId | None) -> Street:
+        """Return the last circle that holds for somebody, or with None for everybody."""
         latest = in_force[0]
         while heirs := [
-            (latest.steward not in heir.joined, heir.id, heir)
+            (latest.steward not in heir.joined, not heir.holds(key), heir.id, heir)
             for heir in in_force
             if heir.parent is latest
-            and (heir.steward == latest.deputy or latest.steward in heir.joined)
+            and (heir.steward == latest.deputy or latest.steward in heir.joined or heir.holds(key))
         ]:
-            latest = min(heirs)[2]
+            latest = min(heirs)[3]
+        return latest
+
+    def _staying(self, latest: Street) -> set[FeedId]:
         line = latest.shared_line()
         gone = latest.left | (set().union(*(street.left for street in line)) - latest.joined)
         known = set().union(*(street.ever_members for street in line))
-        newcomers = set().union(*(street.members - street.left for street in in_force)) - known
         # Whoever no later circle has listed stays what they were in the last one that did.
         unmoved = set()
         for key in known - latest.ever_members:
@@ -101,7 +124,7 @@ class History:
             has_left = any(key in street.left for street in line[line.index(last) :])
             if key in last.members - last.left and (key in last.joined or not has_left):
                 unmoved.add(key)
-        return (latest.members - gone) | unmoved | newcomers
+        return (latest.members - gone) | unmoved
 
     def _found(
         self, steward: FeedId, members: list[FeedId], parent: Street | None, group: str

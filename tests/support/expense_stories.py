@@ -23,6 +23,8 @@ INVALID_FIELDS: dict[str, dict[str, list[Any]]] = {
     "market/bill": {
         **_BAD_NAMES,
         "version": [None, 0, -1, 1.5, True, "9", 10**12],
+        "paidBy": [7, "", "short", ["A" * 12]],
+        "seen": [0, -1, 1.5, True, "1", 10**12],
         "unit": [None, 7, "eur", "h", "EURO"],
         "total": _BAD_TOTALS,
         "date": [None, 20270101, "2027-02-30", "2027-1-1", "20270101", "2027-01-01T00:00"],
@@ -91,9 +93,9 @@ class Story:
         self._sequences: Counter[FeedId] = Counter()
         self._bills: list[tuple[FeedId, dict[str, Any]]] = []
         """Each version so far, after its payer."""
-        steps = [self._enter, self._edit, self._object]
+        steps = [self._enter, self._edit, self._change_payer, self._undo, self._object]
         for _ in range(rng.randint(1, 40)):
-            (step,) = rng.choices(steps, [4, 3, 3]) if self._bills else [self._enter]
+            (step,) = rng.choices(steps, [4, 3, 3, 2, 3]) if self._bills else [self._enter]
             author, content = step()
             if rng.random() < 0.12:
                 field, values = rng.choice([*INVALID_FIELDS[content["type"]].items()])
@@ -107,6 +109,16 @@ class Story:
         key = message_id(self._rng.random())
         self.messages.append(Written(key, author, self._sequences[author], content, is_valid))
         return self.messages[-1]
+
+    def go_on(self, month: str) -> list[Written]:
+        """Add and return a few new bills of a month, which is written as YYYY-MM."""
+        bills = []
+        for _ in range(self._rng.randint(1, 5)):
+            payer = self._rng.choice(self._keys)
+            name = {"type": "market/bill", "payer": payer[1:13], "id": f"n{len(self.messages)}"}
+            date = f"{month}-0{self._rng.randint(1, 5)}"
+            bills.append(self.write(payer, name | self._terms() | {"version": 1, "date": date}))
+        return bills
 
     def _enter(self) -> tuple[FeedId, dict[str, Any]]:
         payer = self._rng.choice(self._keys)
@@ -124,6 +136,32 @@ class Story:
         content = old | dict(changes) | {"version": old["version"] + self._rng.choice([0, 1, 1, 9])}
         self._bills.append((payer, content))
         return self._payer_or_anybody(payer), content
+
+    def _change_payer(self) -> tuple[FeedId, dict[str, Any]]:
+        rng = self._rng
+        old_payer, old = rng.choice([*self._bills[:2], *self._bills[-2:]])  # so that changes meet
+        payer = rng.choice(self._keys)
+        content = old | {
+            "paidBy": payer[1:13],
+            "version": old["version"] + rng.choice([0, 1, 1, 2]),
+        }
+        self._bills.append((payer, content))
+        return self._payer_or_anybody(rng.choice([old_payer, payer])), content
+
+    def _undo(self) -> tuple[FeedId, dict[str, Any]]:
+        """Let the recipient write versions of a repayment, and return somebody's deletion of it."""
+        rng = self._rng
+        payer, old = rng.choice(self._bills)
+        recipient = rng.choice(self._keys)
+        payment = old | {"kind": "payment", "shares": {recipient[1:13]: 1}}
+        for number in rng.sample(range(1, 5), rng.randint(0, 2)):
+            total = rng.choice(["0", "5", "5"])
+            self.write(recipient, payment | {"version": number, "total": total})
+        deletion = payment | {"version": old["version"] + 1, "total": "0"}
+        if seen := rng.randrange(4):
+            deletion["seen"] = seen
+        self._bills.append((payer, deletion))
+        return self._payer_or_anybody(payer), deletion
 
     def _object(self) -> tuple[FeedId, dict[str, Any]]:
         rng = self._rng

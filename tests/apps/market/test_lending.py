@@ -90,7 +90,7 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
 
     chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(home).text)[0]
     assert f"{HOSTILE} To borrow Ask to borrow" in text_of(cy.get(chat))
-    assert re.search(r'/ask" data-tap\s+data-subject="[^"]', cy.get(chat).text)
+    assert re.search(r'/ask" data-tap\s+data-label="[^"]+ · Ask to borrow"', cy.get(chat).text)
     assert "Asked" in press(cy, home, "Ask")
     assert "Waiting for" in text_of(cy.post(f"{offer_path(ladder.id)}/ask", {"back": "//x"}))
     assert news(bea, ladder.id) == ["{name} asks to borrow something"]
@@ -135,6 +135,7 @@ def test_of_two_who_ask_while_apart_one_waits(street: Street, lane: str) -> None
     bea.call(AcceptOffer(key))
     press(ana, offer_path(key), "No")
     assert "{name} said no" in news(bea, key)
+    assert "You said no" in ana.get(LOANS_PATH).text
 
 
 def test_askers_follow_an_offer_until_its_card_is_deleted(street: Street, lane: str) -> None:

@@ -15,9 +15,8 @@ around the number. It also reads fractions such as ``1/3``. Two rules choose bet
 
 1. If the text is exactly how Lichen displays an amount in the reader's language, it is that amount.
 2. A reading with more decimal places than the currency's coin gives way to the other one, so
-   ``1.250 EUR`` is 1250 euros. But accounts can hold tenths of a cent. So both readings remain if
-   the one in the reader's own notation needs such tenths, as ``3.333 EUR`` does in English. That
-   applies only to currencies that have cents in cash.
+   ``1,250 EUR`` is 1250 euros in English. But a currency with cents in cash keeps the reading in
+   the reader's own notation: there, ``12.500 EUR`` may be twelve and a half.
 
 If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
 ``docs/reference/input.md`` has examples.
@@ -385,9 +384,9 @@ def _plausible_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
     # "KD 1.250" is how an English receipt writes a dinar and a quarter.
     if in_own_language.places == coin_places:
         return values[:1]
-    # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands. But rupiahs
-    # have no cents in cash, so "Rp 27.555" does mean thousands.
-    if units.has_cents_in_cash(unit) and not _is_payable(values[0], unit):
+    # In English "12.500 €" need not mean thousands. But rupiahs have no cents in cash, so
+    # "Rp 27.500" does mean thousands.
+    if units.has_cents_in_cash(unit) and in_own_language.places > coin_places:
         return values
     # If every reading is finer than the coin, all remain, for the caller to accept or refuse.
     return [numeral.value for numeral in numerals if numeral.places <= coin_places] or values

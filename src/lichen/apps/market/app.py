@@ -74,8 +74,7 @@ async def _count_waiting(visit: Visit) -> int:
 async def _count_use(visit: Visit) -> int:
     """Return 1 if the owner has made an offer, a step in a deal or an account, else 0.
 
-    Until then the menu hides the market, unless it is switched on in Settings. Offers within a
-    circle are not looked at.
+    Until then the menu hides the market, unless it is switched on in Settings.
     """
     peer = visit.peer
     # A row has no ``received_no`` if only a later message about the offer is stored.
@@ -85,7 +84,13 @@ async def _count_use(visit: Visit) -> int:
     public = peer.views
     private = peer.private.views
     private_step = sql_for(step, is_public=False)
-    queries = ((public, offer), (public, step), (private, private_step), (private, account))
+    queries = (
+        (public, offer),
+        (public, step),
+        (private, offer),
+        (private, private_step),
+        (private, account),
+    )
     return int(any(views.read(sql, (peer.id,)) for views, sql in queries))
 
 
@@ -99,8 +104,7 @@ async def _home_part(visit: Visit) -> Shown | None:
     changes = private.views.changes(AccountsView.name), private.views.changes(ExpensesView.name)
     may_have_cards, may_have_expenses = cached(visit.peer, _may_have_parts, changes)
     part: Shown | None = await _show_bills(visit) if may_have_cards else None
-    # Without the public network, Home is a circle's page, and ``circle_part`` adds the expenses.
-    if may_have_expenses and visit.has_public_network:
+    if may_have_expenses:
         part = await _add_expenses(visit, part)
     return part
 

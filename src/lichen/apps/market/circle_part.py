@@ -4,16 +4,12 @@
 owes or gets back, and links to the circle's expenses. An app has only one part on a page, so
 ``market/circle.html`` renders the rows and then includes the template of the rest.
 
-While the public network is off, Home is a circle's page and has that row. Otherwise ``app.py``
-calls ``add_expenses_to_home``.
+For Home, ``app.py`` calls ``add_expenses_to_home``.
 
-The *owner* is this peer's user, and a *book* is a circle's bills and members. A row sums the
-owner's proposed payments instead of showing the balance. Somebody who has left settles with the
-people they dealt with, so the owner may both pay and get in one currency.
+The *owner* is this peer's user, and a *book* is a circle's bills and members.
 """
 
 import asyncio
-from decimal import Decimal
 
 from msgspec.structs import replace
 
@@ -62,7 +58,12 @@ async def circle_row(visit: Visit, circle: Circle) -> dict[str, object] | None:
     """Return the row that leads from a private circle's page to its bills; None without any."""
     await books.folded(visit.peer)
     book = await asyncio.to_thread(books.read_book, visit.peer, circle)
-    return await asyncio.to_thread(_row_of, book, visit.words) if book.ledger.bills else None
+    if not book.ledger.bills:
+        return None
+    row = await asyncio.to_thread(_row_of, book, visit.words)
+    gaps = await asyncio.to_thread(queries.gaps_of, visit.peer, book)
+    # Without new bills the amounts may be out of date, which only the page behind the row explains.
+    return row | {"is_cut_off": any(gap.kind in ("key", "left") for gap in gaps)}
 
 
 async def open_rows(visit: Visit) -> list[dict[str, object]]:
@@ -70,6 +71,11 @@ async def open_rows(visit: Visit) -> list[dict[str, object]]:
 
     def read() -> list[dict[str, object]]:
         own_books = books.own_books(visit.peer)
+        # Without the public network, Home is the page of one of the owner's circles, which has its
+        # own row and links to the others. A circle that they have left is not among them.
+        if not visit.has_public_network:
+            joined = {circle.id for circle in visit.peer.circles.current()}
+            own_books = [book for book in own_books if book.home.id not in joined]
         # Whoever can enter nothing any more could not get rid of the row.
         writable = (book for book in own_books if not signing.refusal_to_write(visit.peer, book))
         rows = (_row_of(book, visit.words) for book in writable)
@@ -82,20 +88,13 @@ async def open_rows(visit: Visit) -> list[dict[str, object]]:
 def _row_of(book: Book, words: Words) -> dict[str, object]:
     """Return a book's row.
 
-    ``pays`` and ``gets`` list the formatted sums of the owner's payments in that direction, one for
-    each currency. Sums of zero are left out.
+    ``pays`` and ``gets`` list the owner's formatted debts and credits, one for each currency.
+    Balances of zero are left out.
     """
     pays: list[str] = []
     gets: list[str] = []
     for unit in book.ledger.units:
-        payments = queries.proposed_payments(book, unit, book.owner)
-        paid = sum(
-            (payment.amount for payment in payments if payment.payer == book.owner), Decimal(0)
-        )
-        received = sum(
-            (payment.amount for payment in payments if payment.payee == book.owner), Decimal(0)
-        )
-        for texts, value in ((pays, paid), (gets, received)):
-            if value:
-                texts.append(amounts.format_money(amounts.Amount(value, unit), words))
+        if balance := book.ledger.balances(unit).get(book.owner):
+            amount = amounts.Amount(queries.value_of(abs(balance), unit), unit)
+            (pays if balance < 0 else gets).append(amounts.format_money(amount, words))
     return {"path": expenses_path(book.home.id), "name": book.home.name, "pays": pays, "gets": gets}

@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 
 from lichen.feed.circles import replaced_by
-from lichen.people.namesakes import distinct_name
+from lichen.people.namesakes import distinct_name_phrase
 from lichen.sdk import Community, Face, FeedId, MsgId, Peer
 
 
@@ -22,7 +22,7 @@ async def names_in(
     page shows. They may be known only within a circle, so do not publish them.
     """
     faces = await _faces_in(peer, circle_id, feeds)
-    return {feed: distinct_name(feed, faces[feed]) for feed in feeds}
+    return {feed: distinct_name_phrase(feed, faces[feed]) for feed in feeds}
 
 
 async def plain_names_in(

@@ -39,10 +39,10 @@ _TYPED = re.compile(
     # A dot after a letter ends an abbreviation, as in "Rs.50". After a code it may be a point.
     r"(?P<before>(?:[^\d.,]|(?<=[^\W\d]|/)(?<![A-Z]{3})\.|\.(?= ))*)"
     r"(?P<digits>[.,]?\d(?:[\d.,:/' ]*\d)?)"
-    r"(?:[.,:/] ?[-=]+|\.$)?"  # "12.-", "125:-" and "1,200/-" say that no cents follow
+    r"(?:(?P<no_cents>[.,:/] ?[-=]+)|\.$)?"  # as in "12.-", "125:-" and "1,200/-"
     r"(?P<after>.*)"
 )
-"""Any amount with one number: the text before it, its digits and separators, the rest."""
+"""Any amount with one number: the text before it, its digits, a sign for no cents, the rest."""
 _FRACTION = re.compile(r"(?:(\d+) )?(\d+)/([1-9]\d*)")
 """``3/4`` or ``1 3/4``. ``normalise`` and ``with_digits`` write fractions like this too."""
 _LAKHS = r"[1-9]\d?(?:,\d\d)+,\d{3}"
@@ -111,8 +111,10 @@ def _split(text: str, mark: str) -> tuple[list[Numeral], str]:
         return [Numeral(value)], "metres" if unit == "m" else unit
     if not (match := _TYPED.fullmatch(text)):
         return [], ""
-    before, digits, after = match.groups()
+    before, digits, no_cents, after = match.groups()
     numerals = _numerals(digits, mark)
+    if no_cents:
+        numerals = [numeral for numeral in numerals if not numeral.places] or numerals
     if before[-1:].isalpha() and digits.startswith("."):
         # "USD.50" may be fifty cents, and "INR.500" five hundred rupees.
         without_dot = _numerals(digits[1:], mark)

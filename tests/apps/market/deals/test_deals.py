@@ -474,3 +474,17 @@ def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> No
         assert "For the deal" in (await site.get("/market/accounts")).text
 
     visit(scene)
+
+
+def test_a_borrower_hears_that_the_lender_has_ended_the_loan(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        lender = writer(1)
+        offer = await offers(site, lender, way="lend")
+        deal = (await site.call("market.accept", {"offer": offer}))["id"]
+        await says(site, lender, "agree", deal=deal)
+        await says(site, lender, "handover", deal=deal)
+        assert await step(site, deal, "receipt") == "lent"
+        await says(site, lender, "returned", deal=deal)
+        assert "has it back" in (await site.get("/activity")).text
+
+    visit(scene)

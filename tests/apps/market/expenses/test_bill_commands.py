@@ -24,6 +24,7 @@ from lichen.apps.market.expenses.ledger import Ledger
 from lichen.apps.market.expenses.member_names import match_columns
 from lichen.cli.output import Output
 from lichen.sdk import FeedId
+from lichen.sdk.cli import Exit
 from lichen.sdk.testing import RunningPeer, peers
 
 Friends = list[RunningPeer]
@@ -97,7 +98,7 @@ def test_bills_are_split_listed_and_settled(street: Friends, trip: str) -> None:
     here = ("--circle", trip)
     bill(ana, "create", "90 EUR", "Dinner\x1b[2J", *here)
     bill(ana, "create", "30", "Taxi", "me", "cy", "--paid-by", "Bea", "--date", "yesterday", *here)
-    bill(ana, "create", "12", "Cabin", "--share", "me=1", "--share", f"{bea.id}=2", *here)
+    bill(ana, "create", "12", "Cabin", "--share", "me=0.5", "--share", f"{bea.id}=1", *here)
     bill(ana, "create", "5", "Tea", "--amount", "Bea=3.50", "--amount", "Cy=1.50", *here)
     bill(ana, "create", "-9", "Deposit", *here)
     assert balances(cy, trip) == {ana.id: 52, bea.id: Decimal("-8.5"), cy.id: Decimal("-43.5")}
@@ -161,6 +162,7 @@ def test_paying_asks_about_too_much_and_shows_the_rest(street: Friends, trip: st
     assert paid.stdout.splitlines()[-1].startswith("You pay 30.00 EUR to Ana")
     bill(bea, "pay", "Ana", "1", "200", *here, code=2)
     bill(ana, "pay", "Bea", "--forgive", *here)
+    assert "Nothing is due in EUR" in bill(bea, "pay", "Ana", "12 EUR", "--dry-run", *here).stderr
     bill(cy, "dispute", key)
     _header, waiver, _payment, beer = bill(bea, "list", *here).stdout.splitlines()
     assert re.search(r"30.00 EUR +- .* Ana .* forgave Bea", waiver)
@@ -198,7 +200,7 @@ def test_namesakes_leavers_and_typing_errors(strangers: Friends) -> None:
     bea.call("circles.setProfile", {"circle": trip, "name": "Zoë"})
     bill(ana, "create", "2", "Tea", "zoe", "--dry-run", *here)
     assert "not in this circle" in bill(ana, "create", "2", "x", "Dan", *here, code=4).stderr
-    for wrong in ("Cy", "Cy=1.5", "=2"):
+    for wrong in ("Cy", "Cy=1.555", "=2"):
         bill(ana, "create", "2", "x", "--share", wrong, *here, code=2)
     bill(ana, "create", "2", "x", "--share", "me=1", "--share", "Ana=2", *here, code=2)
     leave(cy, trip, ana)
@@ -399,3 +401,17 @@ def test_the_trip_ends_at_zero() -> None:
         for payment in running[0].call(api.GetSettlement(circle)).currencies[0].payments:
             by_id[payment.payer].call(api.PayBack(circle, payee=payment.payee))
         assert balances(running[5], circle) == {}
+
+
+def test_whoever_cannot_enter_a_payment_is_told_who_can(strangers: Friends) -> None:
+    ana, bea, _cy = strangers
+    trip = found_circle(*strangers, is_private=True)
+    ana.call(api.CreateBill(trip, "30 EUR"))
+    assert "bill pay PERSON" in bill(bea, "settle", "--circle", trip).stderr
+    ana.call(circles.RemoveForGood(trip, [bea.id], anyway=True))
+    until(lambda: bea.call(api.GetSettlement(trip)).leavers)
+    advice = bill(bea, "settle", "--circle", trip).stderr
+    assert "ask the other person" in advice
+    assert "bill pay" not in advice
+    refusal = bill(bea, "pay", "Ana", "--circle", trip, code=Exit.REFUSED)
+    assert "ask the other person" in refusal.stderr

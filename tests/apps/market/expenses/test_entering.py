@@ -162,13 +162,59 @@ def test_an_edit_that_lost_while_apart_is_in_the_history(street: Friends, trip: 
     }
 
 
-def test_changing_the_payer_replaces_the_bill_once(street: Friends, trip: str) -> None:
+def test_another_payer_keeps_the_bill_and_its_objections(street: Friends, trip: str) -> None:
     ana, bea, cy = street
     bill = enter(ana, trip, "30 EUR")
-    moved = ana.call(EditBill(bill, payer=bea.id, version=1))
+    cy.call(DisputeBill(bill, "I walked"))
+    changed = ana.call(EditBill(bill, payer=bea.id, version=1))
     assert ana.call(EditBill(bill, payer=bea.id, version=1)).is_repeated
-    assert [listed.key for listed in cy.call(ListBills(trip))] == [moved.key]
-    assert balances(cy, trip) == {ana.id: -10, bea.id: 20, cy.id: -10}
+    assert [listed.key for listed in cy.call(ListBills(trip))] == [bill]
+    assert [version.payer for version in changed.history] == [ana.id, bea.id]
+    assert [objection.note for objection in changed.objections] == ["I walked"]
+    assert balances(cy, trip) == {ana.id: -10, bea.id: 10}
+
+    cy.call(EditBill(bill, "60"))
+    bea.call(RemoveBill(bill))
+    with refused("Only Bea, who paid, can change this"):
+        ana.call(EditBill(bill))
+    bea.call(EditBill(bill))
+    assert balances(cy, trip) == {ana.id: -20, bea.id: 20}
+
+
+def test_two_changes_of_payer_while_apart_leave_one_bill(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    bill = enter(bea, trip, "48 EUR", payer=ana.id)
+    with cy.offline():
+        bea.call(EditBill(bill, payer=bea.id))
+        cy.call(EditBill(bill, payer=cy.id))
+    assert sorted(balances(ana, trip).values()) == [-16, -16, 32]
+    states = [version.state for version in ana.call(GetBill(bill)).history]
+    assert sorted(states) == ["current", "earlier", "lost"]
+
+
+def test_the_payers_edit_overrules_a_change_of_payer(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    bill = enter(bea, trip, "15 EUR", payer=ana.id)
+    with ana.offline():
+        bea.call(EditBill(bill, payer=cy.id))
+        cy.call(EditBill(bill, note="Lunch"))
+        ana.call(EditBill(bill, "24"))
+    assert balances(cy, trip) == {ana.id: 16, bea.id: -8, cy.id: -8}
+
+    # What has lost does not come back when the payer names another.
+    history = ana.call(EditBill(bill, payer=bea.id)).history
+    assert balances(cy, trip) == {ana.id: -8, bea.id: 16, cy.id: -8}
+    assert {version.payer for version in history if version.state == "lost"} == {cy.id}
+
+
+def test_a_leavers_bill_gets_no_other_payer_unseen(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    bill = enter(ana, trip, "10 EUR", payer=cy.id, people=[ana.id], id="raw")
+    leave(cy, trip, ana, bea)
+    with refused("Cy has left the circle"):
+        ana.call(EditBill(bill, payer=bea.id))
+    publish_bill(bea, trip, cy, version=2, paidBy=tag_of(bea.id), shares={tag_of(ana.id): 1})
+    assert ana.call(GetBill(bill)).charged_leavers == [cy.id]
 
 
 def test_nobody_can_use_up_the_payers_versions(street: Friends, trip: str) -> None:
@@ -194,6 +240,52 @@ def test_a_payment_that_both_enter_while_apart_counts_once(street: Friends, trip
         bea.call(PayBack(trip, payee=ana.id, forgive=True))
     assert ana.call(PayBack(trip, payer=bea.id, forgive=True)).total == 20
     assert balances(bea, trip) == {}
+
+
+def test_a_mistyped_payment_is_entered_anew_and_counts_once(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    enter(ana, trip, "204 EUR", people=[bea.id])
+    with bea.offline():
+        mistake = str(bea.call(PayBack(trip, payee=ana.id, amount="240")).key)
+        with refused("The amount of a repayment cannot be changed"):
+            bea.call(EditBill(mistake, "204"))
+        bea.call(RemoveBill(mistake))
+        bea.call(PayBack(trip, payee=ana.id))
+        ana.call(PayBack(trip, payer=bea.id))
+    assert balances(ana, trip) == {}
+
+
+@pytest.mark.parametrize("pays_again", [False, True])
+def test_an_undo_deletes_only_what_it_has_seen(
+    street: Friends, trip: str, *, pays_again: bool
+) -> None:
+    ana, bea, cy = street
+    enter(ana, trip, "78 EUR", people=[bea.id])
+    with bea.offline():
+        payment = str(bea.call(PayBack(trip, payee=ana.id)).key)
+        bea.call(RemoveBill(payment))
+        if pays_again:
+            bea.call(PayBack(trip, payee=ana.id))
+        ana.call(PayBack(trip, payer=bea.id))
+    assert balances(cy, trip) == {}
+
+    bea.call(RemoveBill(payment))
+    assert balances(cy, trip) == {ana.id: 78, bea.id: -78}
+    (proposed,) = ana.call(GetSettlement(trip)).currencies[0].payments
+    ana.call(PayBack(trip, payer=bea.id, id=proposed.id))
+    assert balances(cy, trip) == {}
+    ana.call(RemoveBill(payment))
+    assert balances(cy, trip) == {ana.id: 78, bea.id: -78}
+
+
+def test_a_payment_takes_over_no_objection_to_a_deleted_one(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    enter(ana, trip, "12 EUR", people=[bea.id])
+    mistake = str(bea.call(PayBack(trip, payee=ana.id)).key)
+    ana.call(DisputeBill(mistake))
+    bea.call(RemoveBill(mistake))
+    bea.call(PayBack(trip, payee=ana.id))
+    assert balances(ana, trip) == {}
 
 
 def test_a_tap_on_a_payment_that_is_entered_already(street: Friends, trip: str) -> None:
@@ -232,7 +324,16 @@ def test_a_leaver_keeps_their_balance_and_is_not_billed(street: Friends, trip: s
     with refused("Only Bea can take this objection back"):
         ana.call(DisputeBill(shared_by_cy, leaver=cy.id, take_back=True))
     assert bea.call(PayBack(trip, payee=cy.id)).charged_leavers == []
-    assert balances(ana, trip) == {ana.id: -20, bea.id: -10, cy.id: 30}
+    assert balances(ana, trip) == {ana.id: -20, cy.id: 20}
+
+
+def test_a_member_enters_a_leavers_forgotten_bill(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    leave(cy, trip, ana, bea)
+    with refused("Ask a member to enter what you have paid"):
+        enter(cy, trip, "24 EUR", people=[ana.id, cy.id])
+    enter(ana, trip, "24 EUR", payer=cy.id, people=[ana.id, cy.id])
+    assert balances(bea, trip) == {ana.id: -12, cy.id: 12}
 
 
 def test_a_mistake_in_favour_of_a_leaver_can_be_undone(street: Friends, trip: str) -> None:

@@ -28,7 +28,7 @@ from lichen.apps.market.export.api import ExportMarket
 from lichen.feed.circles import encode_entry
 from lichen.feed.identity import generate_identity
 from lichen.feed.uris import to_uri
-from lichen.sdk.testing import RunningPeer
+from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:rdflib")
@@ -205,6 +205,16 @@ def test_the_table_keeps_the_order_of_entry_and_tells_namesakes_apart() -> None:
         rows = rows_of(ana, trip)
         assert "".join(row["note"] for row in rows) == "gfedcba"
         assert len({row["person"] for row in rows}) == 2
+
+
+def test_a_member_without_a_public_name_has_that_of_the_circle() -> None:
+    with peers(2) as (ana, bea):
+        trip = found_circle(ana, bea, is_private=True)
+        bea.call("circles.setProfile", {"circle": trip, "name": "Hedy"})
+        enter(ana, trip, "8 EUR")
+        nodes = json.loads("".join(ana.call(ExportMarket("all"))))["@graph"]
+        names = {node["@id"]: node.get("name") for node in nodes if node["@type"] == "Person"}
+        assert names == {to_uri(ana.id): None, to_uri(bea.id): "Hedy"}
 
 
 def test_the_table_of_one_circle_or_of_all(street: Friends, trip: str) -> None:

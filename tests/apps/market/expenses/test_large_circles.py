@@ -51,7 +51,7 @@ def test_one_more_bill_is_the_only_one_that_is_read_and_counted(
         assert read_ids == counted_ids == {"new"}
 
 
-def test_what_leavers_owe_each_partner_follows_edits_without_a_recount() -> None:
+def test_the_plan_with_leavers_follows_edits_without_a_recount() -> None:
     ana, bea, cy, debtor, creditor = keys = [
         generate_identity(bytes([n]) * 32).id for n in range(5)
     ]
@@ -78,13 +78,12 @@ def test_what_leavers_owe_each_partner_follows_edits_without_a_recount() -> None
         [version(ana, 2, 4, {debtor: 10, cy: 50}), version(creditor, 2, 3, {cy: 3})]
     )
     assert after.plan("EUR") == {
-        (debtor, ana): 10_000,
-        (debtor, bea): 5_000,
-        (cy, creditor): 3_000,
-        (bea, creditor): 9_000,
-        (cy, ana): 50_000,
+        (debtor, ana): 15_000,
+        (cy, creditor): 12_000,
+        (cy, ana): 41_000,
+        (bea, ana): 4_000,
     }
-    assert before.plan("EUR")[debtor, ana] == 40_000
+    assert before.plan("EUR")[debtor, ana] == 45_000
     assert [bill.terms.total for bill in after.newest_first] == ["60", "3", "9", "5"]
 
 

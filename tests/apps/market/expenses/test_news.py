@@ -202,7 +202,7 @@ def test_a_leaver_who_is_charged_and_comes_back(street: Friends, trip: str) -> N
     publish_bill(ana, trip, "late", cy)
     for reader in payer, other:
         (item,) = reader.new_items()
-        assert (item.author, "has raised their debt" in item.detail) == (cy.id, True)
+        assert (item.author, "has lowered their balance" in item.detail) == (cy.id, True)
     assert leaver.news() == ["{name} added a bill: your share is 10.00 EUR"]
 
     cy.call(circles.Join(trip))
@@ -211,6 +211,15 @@ def test_a_leaver_who_is_charged_and_comes_back(street: Friends, trip: str) -> N
     assert payer.news() == [
         "{name} is back, so an objection for them has ended: your balance goes up by 8.00 EUR"
     ]
+
+
+def test_a_leaver_who_is_paid_too_much(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    ana.call(circles.Remove(trip, [cy.id]))
+    other = Reader(bea)
+    with patch("lichen.apps.market.expenses.signing.harmed_leavers", return_value=[]):
+        ana.call(PayBack(trip, payee=cy.id, amount="5 EUR"))
+    assert other.news() == ["{name} has left, and a repayment to them is more than was due"]
 
 
 def test_an_update_makes_a_waiting_share_count(street: Friends) -> None:
@@ -283,3 +292,28 @@ def test_leaving_with_a_debt_warns_and_keeps_syncing() -> None:
         ana.call(PayBack(trip, payer=cy.id))
         assert leaver.news() == ["{name} says that you paid them back 12.50 EUR"]
         assert feeds_to_settle(market_of(cy)) == feeds_to_settle(market_of(bea)) == set()
+
+
+def test_a_removal_for_good_names_a_void_repayment_to_both_people() -> None:
+    with friends(3) as (ana, bea, cy):
+        trip = found_circle(ana, bea, cy, is_private=True)
+        enter(bea, trip, "30 EUR")
+        with ana.offline():
+            ana.call(circles.RemoveForGood(trip, [cy.id], anyway=True))
+            cy.call(PayBack(trip, payee=bea.id))
+            enter(cy, trip, "4 EUR", people=[bea.id])
+            creditor = Reader(bea)
+            removed = Reader(cy)
+        repayment, rest = sorted(until(removed.news))
+        assert repayment == (
+            "You were removed for good, so 1 repayment that you entered is void: "
+            "your balance goes down by 10.00 EUR. Ask the other person to enter it."
+        )
+        assert rest == (
+            "You were removed for good, so your last changes are void: "
+            "your balance goes down by 4.00 EUR"
+        )
+        assert min(until(creditor.news)) == (
+            "{name} was removed for good, so 1 repayment that they entered is void: "
+            "your balance goes up by 10.00 EUR. If it was paid, enter it again."
+        )

@@ -104,6 +104,7 @@ class Story:
                 "total": dice.choice(["0", "-4.00", "9.00", "30.00", "7.77"]),
                 "weights": {tag_of(sharer): dice.randint(1, 2) for sharer in sharers},
                 "kind": dice.choice(["bill", "bill", "payment", "waiver"]),
+                "paid_by": dice.choice([None, None, tag_of(dice.choice(PEOPLE))]),
             }
             self.receive(self.version(person, name, dice.randint(1, 5), **fields))
         elif roll < 0.8:

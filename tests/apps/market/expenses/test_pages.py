@@ -84,7 +84,7 @@ def test_a_bill_is_one_form_and_shows_wherever_people_look(street: Friends, trip
     assert "Lake You owe 30.00 EUR" in text_of(bea.get("/"))
     assert "You owe Ana 30.00 EUR" in text_of(bea.get(expenses_path(trip)))
     chat = bea.get(re.findall(r'href="(/groups/[\w-]+)', circle_page.text)[0])
-    assert f"{HOSTILE} Ana paid 90.00 EUR 30.00 your share" in text_of(chat)
+    assert f"{HOSTILE} Ana paid 90.00 EUR 30.00 EUR your share" in text_of(chat)
     for path in ("/", "/private", "/search?q=onerror", "/search?q=Update", "/activity"):
         page = bea.get(path)
         assert "Update Lichen" not in text_of(page), path
@@ -191,18 +191,17 @@ def test_a_typing_error_does_not_hide_a_change_meanwhile(street: Friends, trip: 
 
 def test_settling_up_with_somebody_who_has_left(street: Friends, trip: str) -> None:
     ana, bea, cy = street
-    ana.call(CreateBill(trip, "45 EUR", "Cabin", people=[bea.id]))
+    ana.call(CreateBill(trip, "57 EUR", "Cabin", people=[bea.id]))
     bea.call(CreateBill(trip, "12 EUR", "Taxi", people=[cy.id]))
     stale_form = bea.get(f"{expenses_path(trip)}/add")
     cy.call(circles.Leave(trip))
     until(lambda: cy.id not in bea.call(circles.GetCircle(trip)).members)
     refused = submit(bea, stale_form, "Save", amount="9")
     assert f'name="{field("to", cy)}"' in refusal_of(refused)
-    row = "You owe 45.00 EUR · You get back 12.00 EUR"
-    assert row in text_of(bea.get(f"/circles/{segment_of(trip)}"))
+    assert "You owe 45.00 EUR" in text_of(bea.get(f"/circles/{segment_of(trip)}"))
     overview = bea.get(expenses_path(trip))
-    assert "You owe Ana 45.00 EUR Cy, who has left, owes you 12.00" in text_of(overview)
-    assert "Cy pays Bea Cy has left 12.00" in text_of(ana.get(f"{expenses_path(trip)}/settle"))
+    assert "You owe Ana 45.00 EUR" in text_of(overview)
+    assert "Cy pays Ana Cy has left 12.00" in text_of(bea.get(f"{expenses_path(trip)}/settle"))
     assert "You owe 12.00 EUR" in text_of(cy.get(f"/circles/{segment_of(trip)}"))
 
     plan = follow(bea, overview, "Settle up")
@@ -212,9 +211,31 @@ def test_settling_up_with_somebody_who_has_left(street: Friends, trip: str) -> N
     for _tap in range(2):
         submit(bea, plan, "I have paid")
     submit(ana, plan_of_ana, "Received")
-    assert balances(ana, trip) == {bea.id: 12, cy.id: -12}
-    assert "Everybody is even" in text_of(submit(bea, follow(bea, plan, "Forgive"), "Save"))
-    assert "Bea forgave Cy 12.00" in text_of(ana.get(expenses_path(trip)))
+    assert balances(ana, trip) == {ana.id: 12, cy.id: -12}
+    overview = ana.get(expenses_path(trip))
+    assert "Cy, who has left, owes you 12.00 EUR" in text_of(overview)
+    plan = follow(ana, overview, "Settle up")
+    assert "Everybody is even" in text_of(submit(ana, follow(ana, plan, "Forgive"), "Save"))
+    assert "Ana forgave Cy 12.00" in text_of(bea.get(expenses_path(trip)))
+
+
+def test_a_leaver_objects_only_as_themselves(street: Friends, trip: str) -> None:
+    ana, _bea, cy = street
+    path = expense_path(str(ana.call(CreateBill(trip, "9 EUR")).key))
+    cy.call(circles.Leave(trip))
+    until(lambda: cy.id not in ana.call(circles.GetCircle(trip)).members)
+    assert re.findall(">(Object[^<]*)<", cy.get(path).text) == ["Object"]
+    assert "Object for them" in ana.get(path).text
+
+
+def test_home_keeps_a_leavers_balance_without_the_public_network() -> None:
+    with friends(2) as (ana, bea):
+        trip = found_circle(ana, bea, name="Lake", is_private=True)
+        bea.post("/settings/public-network", {"on": "no"})
+        bea.call(CreateBill(trip, "70 EUR", people=[ana.id]))
+        assert text_of(bea.get("/")).count("You get back 70.00 EUR") == 1
+        bea.call(circles.Leave(trip))
+        assert re.search("Expenses · .?Lake.? You get back 70.00 EUR", text_of(bea.get("/")))
 
 
 def test_an_equal_payment_asks_and_then_counts_once(street: Friends, trip: str) -> None:
@@ -264,3 +285,11 @@ def test_the_overview_lists_older_bills_on_further_pages(street: Friends, trip: 
     assert "Day 31." in first_page.text
     assert "Day 1." not in first_page.text
     assert re.findall(r"Day \d+\.", follow(ana, first_page, "Older bills").text) == ["Day 1."]
+
+
+def test_a_card_in_search_results_names_a_payer_who_did_not_enter_it(
+    street: Friends, trip: str
+) -> None:
+    ana, bea, cy = street
+    bea.call(CreateBill(trip, "30 EUR", "Kayaks", payer=cy.id))
+    assert "Cy paid 30.00 EUR" in text_of(ana.get("/search?q=Kayaks"))

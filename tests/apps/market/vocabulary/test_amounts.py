@@ -239,7 +239,7 @@ RECEIPTS = {
         *("1.234,56 €", "1 234,56 €", "1\u202f234,56\xa0€", "€1,234.56", "EUR1234,56"),
         *("€1,234.56 EUR", "SUMME EUR 1.234,56", "Total TTC : 1 234,56 €", "+1.234,56 €"),
     ],
-    "1200 EUR": ["€ 1.200,-", "1.200 €", "€1,200", "1.200,-- €", "1200 euros."],
+    "1200 EUR": ["€ 1.200,-", "1.200,-- €", "1200 euros."],
     "1234.5 CHF": ["CHF 1'234.50", "CHF 1\u2019234.50", "SFr. 1234.50", "1234.50 Swiss francs"],
     "123456 INR": ["₹1,23,456.00", "₹ 1,23,456", "Rs.1,23,456/- INR"],
     "150000 IDR": ["Rp 150.000", "Rp150.000,-", "Rp. 150,000", "IDR 150.000,00"],
@@ -286,7 +286,7 @@ def test_a_receipt_is_read_in_every_language(meant: str) -> None:
     ("text", "meant"),
     [
         ("¥3,800", "3800 JPY"),
-        ("￥3,800", "3800 CNY"),
+        ("￥3,800.00", "3800 CNY"),
         ("3,800", "3800 JPY"),
         ("Fr. 12.\u2013", "12 CHF"),
         ("12.-", "12 CHF"),
@@ -314,7 +314,7 @@ def test_the_expected_currency_settles_a_symbol_and_the_marks(text: str, meant: 
 
 @pytest.mark.parametrize("language", SPOKEN)
 def test_a_shared_symbol_asks_only_for_the_currency(language: str) -> None:
-    for reading in (parse_amount("¥3,800", language), parse_money("¥3,800", language, "EUR")):
+    for reading in (parse_amount("¥3 800", language), parse_money("¥3 800", language, "EUR")):
         assert reading.readings == (amount("3800 JPY"), amount("3800 CNY"))
     for text in ("$5", "Rs. 1,200/-", "kr. 125,00", "Fr. 12.-", "500 F CFA"):
         assert "Which currency" in parse_money(text, language, "EUR").question
@@ -332,6 +332,14 @@ def test_a_tenth_of_a_cent_is_not_taken_for_thousands() -> None:
         both = Ambiguous((amount("3.333 EUR"), amount("3333 EUR")))
         assert parse_amount(text, "en", "EUR") == both
     assert "3.33 EUR / 3333 EUR" in parse_money("3.333", "en", "EUR").reason
+
+
+@pytest.mark.parametrize(("text", "language"), [("12.500 EUR", "en"), ("€12,500", "de")])
+def test_the_readers_own_decimal_mark_is_not_taken_for_thousands(text: str, language: str) -> None:
+    both = Ambiguous((amount("12.5 EUR"), amount("12500 EUR")))
+    for parse in (parse_money, parse_amount, amounts.parse_price):
+        assert parse(text, language) == both
+        assert parse(text, "de" if language == "en" else "en") == amount("12500 EUR")
 
 
 @pytest.mark.parametrize("text", ["12,5000", "INR.500"])

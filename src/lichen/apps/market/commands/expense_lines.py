@@ -84,7 +84,7 @@ def _list_row(bill: api.BillSummary, members: Members) -> Sequence[str]:
 
 
 def _charged_leavers(bill: api.BillSummary, members: Members) -> str:
-    warning = _("This was charged to somebody who had left, and could not object: {names}")
+    warning = _("This lowered the balance of somebody who had left: {names}")
     return warning.format(names=members.labels(bill.charged_leavers))
 
 
@@ -148,6 +148,8 @@ def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
         yield f"  {' · '.join(filter(None, heading))}"
         facts = (money(version.total, version.unit), version.date, cli.safe_line(version.note))
         yield f"    {' · '.join(filter(None, facts)) if version.total else _('deleted')}"
+        if version.payer != bill.payer:
+            yield f"    {_('Paid by')}: {members.label(version.payer)}"
         # ``bill_lines`` has the current shares, and the only share of a repayment is its total.
         if version.state != "current" and version.shares and not bill.payee:
             shares = (

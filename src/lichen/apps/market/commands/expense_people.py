@@ -27,6 +27,7 @@ class Members:
         """The circle's id."""
         self.owner = listed.owner
         """This peer's user, by their newest key."""
+        self.may_write = listed.may_write
         self._people = {person.id: person for person in listed.people}
         self.everybody = [*self._people]
         self.updated = {person.id for person in listed.people if person.is_updated}

@@ -32,6 +32,7 @@ from lichen.apps.market.commands.expense_options import (
 from lichen.apps.market.commands.expense_people import Members, members_of
 from lichen.apps.market.currency_names import currencies_called
 from lichen.apps.market.expenses import api, wording
+from lichen.apps.market.expenses.weights import UNREADABLE, whole_weights
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
 from lichen.sdk import ApiError, cli
@@ -40,7 +41,6 @@ from lichen.sdk.cli import WORDS, Exit, Output, Session, _
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
-_WEIGHT_DIGITS_MAX = 12
 _bill = click.argument("key", metavar="BILL")
 _payer = click.option("--paid-by", metavar="PERSON", default="", help=_("Who has paid."))
 _date = click.option(
@@ -310,7 +310,9 @@ async def settle_command(session: Session, circle: str) -> None:
     payments = [payment for currency in settlement.currencies for payment in currency.payments]
     if any(payment.payer == members.owner for payment in payments):
         hint = _("Once you have paid, enter it: lichen market bill pay PERSON")
-        out.info(with_circle(hint, circle))
+        out.info(
+            with_circle(hint, circle) if members.may_write else WORDS.translate(wording.CANNOT_PAY)
+        )
 
 
 @cli.command(
@@ -408,12 +410,11 @@ async def _open_bill(client: "Client", key: str) -> tuple[api.BillDetails, Membe
 
 
 def _read_weights(members: Members, pairs: Sequence[str]) -> dict[FeedId, int]:
-    """Return each person's number of shares in texts such as ``Bea=2``. Raises ApiError."""
-    digits_by_person = members.find_each(pairs, "--share Bea=2")
-    for digits in digits_by_person.values():
-        if not (digits.isdecimal() and len(digits) <= _WEIGHT_DIGITS_MAX):
-            raise cli.usage_error(_("Write each number of shares like 1 or 2."))
-    return {person: int(digits) for person, digits in digits_by_person.items()}
+    """Return each person's weight, given texts such as ``Bea=1.5``. Raises ApiError."""
+    weights = whole_weights(members.find_each(pairs, "--share Bea=2"))
+    if weights is None:
+        raise cli.usage_error(WORDS.translate(UNREADABLE))
+    return weights
 
 
 def _read_amounts(members: Members, pairs: Sequence[str]) -> dict[FeedId, str]:
@@ -445,7 +446,10 @@ async def _enter(
     # Only a payment has an amount that is due.
     if trial.due is not None and trial.total > trial.due:
         total, due = (lines.money(value, trial.unit) for value in (trial.total, trial.due))
-        out.warning(_("This is {amount}, but only {due} is due.").format(amount=total, due=due))
+        if trial.due:
+            out.warning(_("This is {amount}, but only {due} is due.").format(amount=total, due=due))
+        else:
+            out.warning(_("Nothing is due in {unit}.").format(unit=trial.unit))
         question = question or _("Go ahead?")
     if request.dry_run:
         return trial

@@ -576,14 +576,14 @@ def _amount(amount: Amount | None) -> str:
 )
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
 @click.option("--account", metavar="ID", help=_("Only the entries of this account."))
-@click.option("--circle", metavar="CIRCLE", help=_("Only the expenses of this circle."))
+@click.option("--circle", metavar="CIRCLE", default="", help=_("Only the expenses of this circle."))
 @click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
 async def export_command(
     session: Session,
     what: str,
     file: Path | None,
     account: str | None,
-    circle: str | None,
+    circle: str,
     force: bool,
 ) -> None:
     """Export your deals, accounts and expenses, also the private ones.
@@ -599,7 +599,7 @@ async def export_command(
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
         account_id = "" if account is None else await cli.resolve_id(client, account, cli.MESSAGE)
-        pieces = ExportMarket(what, account_id, WORDS.language, circle or "").stream(client)
+        pieces = ExportMarket(what, account_id, WORDS.language, circle).stream(client)
         if file:
             with atomic_file(file) as stream:
                 async for piece in pieces:

@@ -100,13 +100,15 @@ def _step_to_report(case: Case, own_id: FeedId) -> Step | None:
     """Return the other party's step that led to the deal's stage or state, if it is news."""
     steps = case.deal.steps
     stage = case.stage or case.deal.state
-    if stage == "done" and not case.stage:  # outside circles, completion is not reported
-        return None
     # Only an open request concerns an owner who has taken no step. One that was withdrawn
     # before they answered does not.
     if stage not in stages.REQUESTS and all(step.author != own_id for step in steps):
         return None
     acts = _ACTS_LEADING_TO.get(stage, set())
+    # Outside circles a handover completes a deal only if both confirm it, so it surprises nobody.
+    # The lender ends a loan alone.
+    if stage == "done" and not case.stage:
+        acts = {"returned"}
     causes = (step for step in reversed(steps) if step.act in acts and step.author != own_id)
     return next(causes, None)
 

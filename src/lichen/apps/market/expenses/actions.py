@@ -4,7 +4,7 @@ They serve both the methods (``service.py``) and the pages. Each of the four act
 opens the *book* (a circle's bills and members), builds unsigned messages called *drafts*, and has
 ``signing.py`` publish them. The *owner* is this peer's user.
 
-A bill is named by its payer and an id, and is changed by publishing another *version*. The payer's
+A bill is changed by publishing another *version*, which can also name another payer. The payer's
 highest version counts, or else anybody's highest. Repayments and *waivers* (forgiven debts) are
 bills too, which ``payments.py`` enters. A *leaver* has left the circle and might not see new bills.
 A *twin* is an existing bill that looks like the one being entered.
@@ -28,9 +28,9 @@ from lichen.apps.market.expenses.content import (
     BillName,
     Message,
     Objection,
+    Tag,
     Terms,
     Version,
-    derived_id,
     is_bill_id,
     tag_of,
 )
@@ -76,7 +76,7 @@ async def create(peer: Peer, request: api.CreateBill, now_ms: float) -> api.Bill
         await signing.check_member(peer, book)
         # ``check_member`` lets a leaver settle up, edit and object. New bills are for members.
         if peer.id not in book.roster.present:
-            raise ApiError("refused", wording.ONLY_MEMBERS)
+            raise ApiError("refused", wording.HAS_LEFT)
         payer = terms.person_of(book, request.payer or peer.id)
         total = terms.read_money(request.amount, request.language, terms.usual_currency(book))
         weights = terms.read_weights(book, request, total)
@@ -112,44 +112,23 @@ async def create(peer: Peer, request: api.CreateBill, now_ms: float) -> api.Bill
 
 
 async def edit(peer: Peer, request: api.EditBill, now_ms: float) -> api.BillDetails:
-    """Publish a new version of a bill. Editing a deleted bill brings it back.
-
-    The payer is part of a bill's name. So a change of payer deletes the bill and enters another,
-    which is returned and gets its own card in the chat.
-    """
+    """Publish a new version of a bill. Editing a deleted bill brings it back."""
     async with signing.locked(peer):
         book, bill = await books.open_bill(peer, request.bill)
         await signing.check_member(peer, book)
-        payer = terms.person_of(book, request.payer or bill.payer)
         if not may_edit(peer, book, bill):
             raise await _refusal_to_edit(peer, book, bill)
         new_terms = _edited_terms(book, bill, request, now_ms)
-        name = bill.name
-        if payer != bill.payer:
-            # The id is derived, so two people who make this change, or one who repeats it, enter
-            # the same bill. ``news.py`` derives it too, to recognise a change of payer.
-            name = BillName(tag_of(payer), derived_id(*name, bill.last_entered.number))
-        target = book.ledger.bills.get(name)
-        # Nothing would change, or the bill was already replaced by the one with the new payer. This
-        # comes before the check of the version, which a repeated request would fail.
-        if target and target.terms == new_terms and (target is bill or bill.is_deleted):
-            return await result_of_repeat(book, target)
+        # This comes before the check of the version, which a repeated request would fail.
+        if bill.terms == new_terms:
+            return await result_of_repeat(book, bill)
 
         _check_version(bill, request.version)
-        drafts = [signing.draft_version(peer, book, name, new_terms, now_ms)]
-        if name != bill.name:
-            if target and not may_edit(peer, book, target):
-                raise await _refusal_to_edit(peer, book, target)
-            if not bill.is_deleted:
-                drafts.insert(0, draft_deletion(peer, book, bill, now_ms))
-        await signing.check(peer, book, drafts)
+        draft = signing.draft_version(peer, book, bill.name, new_terms, now_ms)
+        await signing.check(peer, book, [draft])
         if request.dry_run:
-            return await result_of_dry_run(book, drafts[-1])
-        details = await publish_drafts(peer, book, drafts)
-        if name != bill.name:
-            text = words_for(request.language).translate(wording.announcement(new_terms.note))
-            await signing.announce(peer, book, text, details.key)
-        return details
+            return await result_of_dry_run(book, draft)
+        return await publish_drafts(peer, book, [draft])
 
 
 async def remove(peer: Peer, request: api.RemoveBill, now_ms: float) -> api.BillDetails:
@@ -206,26 +185,32 @@ async def dispute(peer: Peer, request: api.DisputeBill, now_ms: float) -> api.Bi
 def may_edit(peer: Peer, book: Book, bill: Bill) -> bool:
     """Return whether the owner may write a version of a bill, and that version would count.
 
-    Once the payer has written a version (``is_by_payer``), nobody else's counts.
+    Once the payer has written a version (``is_by_payer``), nobody else's edit counts.
     """
     # The "payer" of a waiver is the debtor, who must not forgive themselves more.
     if bill.terms.kind == "waiver":
         return peer.id == queries.payee_of(bill, book) and not bill.is_by_payer
-    return bill.payer == peer.id or not bill.is_by_payer
+    # The recipient's entry of a repayment can count although the payer has deleted their own.
+    wrote_current = book.roster.person_by_key[bill.current.author] == peer.id
+    return bill.payer == peer.id or not bill.is_by_payer or wrote_current
 
 
 def may_object_for(book: Book, bill: Bill, person: FeedId) -> bool:
-    """Return whether others may object for a person: a leaver who owes a share of the bill.
+    """Return whether the owner may object for a person: somebody else who left, and owes a share.
 
     A leaver's share of a refund is negative, so an objection would take money from them.
     """
     owes = person != bill.payer and bill.shares.get(person, 0) > 0
-    return owes and person not in book.roster.present
+    return owes and person != book.owner and person not in book.roster.present
 
 
 def draft_deletion(peer: Peer, book: Book, bill: Bill, now_ms: float) -> Version:
     """Return the unsigned version that deletes a bill: the same terms with a total of zero."""
-    return signing.draft_version(peer, book, bill.name, replace(bill.terms, total="0"), now_ms)
+    deletion = signing.draft_version(peer, book, bill.name, replace(bill.terms, total="0"), now_ms)
+    recipient = book.roster.person_by_tag.get(bill.terms.recipient or "")
+    if recipient is None:
+        return deletion
+    return replace(deletion, seen=bill.highest_number_by(recipient, book.roster))
 
 
 def twin_of(book: Book, payer: FeedId, new_terms: Terms) -> Bill | None:
@@ -286,9 +271,15 @@ def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) 
         total = terms.read_money(request.amount, request.language, old.unit)
     weights = terms.read_weights(book, request, total)
     is_same_total = total == Amount(old.value, old.unit)
-    if old.kind != "bill" and (weights or request.payer not in (None, bill.payer)):
+    payer = terms.person_of(book, request.payer or bill.payer)
+    if old.kind != "bill" and (weights or payer != bill.payer):
         hint = N_("Delete it, and enter another.")
         raise ApiError("refused", N_("The people of a repayment cannot be changed."), hint)
+    # The id of a repayment derives from its amount. With another amount, the other person's entry
+    # of the same payment would no longer match.
+    if old.kind == "payment" and not is_same_total:
+        hint = N_("Delete it, and enter another.")
+        raise ApiError("refused", N_("The amount of a repayment cannot be changed."), hint)
     if old.kind != "bill" and total.value < 0:
         raise terms.FieldError("amount", N_("An amount must be more than zero."))
     # The old weights are exact amounts, which would silently be scaled to the new total.
@@ -305,7 +296,13 @@ def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) 
         weights=weights or old.weights,
         note=old.note if request.note is None else terms.read_note(request.note),
         kind=old.kind,
+        paid_by=bill.terms.paid_by if payer == bill.payer else _paid_by(book, bill.name, payer),
     )
+
+
+def _paid_by(book: Book, name: BillName, payer: FeedId) -> Tag | None:
+    """Return the ``Terms.paid_by`` that makes somebody the payer of a bill."""
+    return None if book.roster.person_by_tag[name.payer] == payer else tag_of(payer)
 
 
 def _check_version(bill: Bill, version: int | None) -> None:

@@ -51,7 +51,7 @@ class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
     """The id of the message that entered the bill; None in a dry run of a new bill."""
     circle: MsgId
     id: str
-    """With ``payer``, it identifies the bill."""
+    """With the payer for whom the bill was entered, it identifies the bill."""
     version: int
     author: FeedId
     """Who wrote the version."""
@@ -71,7 +71,7 @@ class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
     is_disputed: bool
     """An objection keeps at least one share from counting."""
     charged_leavers: Sequence[FeedId]
-    """Whose debt the bill has raised after they left, when they could no longer object."""
+    """Whose balance the bill has lowered after they left, when they could no longer object."""
 
 
 class BillVersion(Hidden, frozen=True, kw_only=True, rename="camel"):
@@ -81,6 +81,7 @@ class BillVersion(Hidden, frozen=True, kw_only=True, rename="camel"):
     author: FeedId
     at_ms: float
     version: int
+    payer: FeedId
     unit: str
     total: Decimal
     date: str
@@ -145,7 +146,7 @@ class Settlement(Hidden, frozen=True, kw_only=True):
     awaited: Sequence[FeedId]
     """The people who must update Lichen before all shares count."""
     gaps: Sequence[Gap]
-    """Why members may see different balances: a ``block``, or the owner's missing ``key``."""
+    """Why balances may differ: a ``block``, or the owner lacks the ``key`` or ``left`` the chat."""
 
 
 class ListBills(Request[list[BillSummary]]):
@@ -180,7 +181,7 @@ class GetSettlement(Request[Settlement]):
     circle: str
 
 
-class CreateBill(Request[BillDetails]):
+class CreateBill(Request[BillDetails], forbid_unknown_fields=True):
     """Enter a bill in a private circle. It counts at once.
 
     Give at most one of ``people``, ``weights`` and ``amounts``. Without any, all members share
@@ -217,11 +218,11 @@ class CreateBill(Request[BillDetails]):
     """Publish nothing, and return the bill as it would be."""
 
 
-class EditBill(Request[BillDetails]):
+class EditBill(Request[BillDetails], forbid_unknown_fields=True):
     """Change a bill, or bring back a deleted one. What is not given stays.
 
-    Once the payer has written a version, only the payer can. Changing the payer deletes the bill
-    and enters another, which is returned.
+    Once the payer has written a version, only the payer can. A repayment keeps its people and its
+    amount.
     """
 
     METHOD = "market.expenses.edit"
@@ -240,7 +241,7 @@ class EditBill(Request[BillDetails]):
     dry_run: bool = False
 
 
-class RemoveBill(Request[BillDetails]):
+class RemoveBill(Request[BillDetails], forbid_unknown_fields=True):
     """Delete a bill, repayment or waiver. Once the payer has written a version, only they can."""
 
     METHOD = "market.expenses.remove"
@@ -250,7 +251,7 @@ class RemoveBill(Request[BillDetails]):
     """The version that is meant. If another counts by now, the request is refused."""
 
 
-class DisputeBill(Request[BillDetails]):
+class DisputeBill(Request[BillDetails], forbid_unknown_fields=True):
     """Object to the owner's share of a bill, which the payer then bears.
 
     If the payer objects, no share counts. An objection outlasts edits, until it is taken back.
@@ -266,7 +267,7 @@ class DisputeBill(Request[BillDetails]):
     take_back: bool = False
 
 
-class PayBack(Request[BillDetails]):
+class PayBack(Request[BillDetails], forbid_unknown_fields=True):
     """Enter a repayment, or forgive a debt. One of the two people enters it, and it counts at once.
 
     If both enter the same payment while they are apart, it counts once.
@@ -312,6 +313,8 @@ class CirclePeople(Hidden, frozen=True, kw_only=True):
     owner: FeedId
     """The owner's id or, if the steward has replaced that key, the id of its successor."""
     people: Sequence[Person]
+    may_write: bool
+    """Whether the owner can change the expenses. After a removal for good, they cannot."""
 
 
 class ListPeople(Request[CirclePeople]):
@@ -380,7 +383,7 @@ class ImportReport(Hidden, frozen=True, kw_only=True, rename="camel"):
     """The people who must update Lichen before all shares count, after the import."""
 
 
-class ImportBills(Request[ImportReport]):
+class ImportBills(Request[ImportReport], forbid_unknown_fields=True):
     """Enter the bills of Splitwise's CSV export in a private circle: all that are new, or none.
 
     The bills must give the file's totals. What any member has imported before is skipped. A row

@@ -6,8 +6,9 @@ The ``Roster`` maps the keys and tags of past and present members to *people*, e
 represented by their newest key.
 
 The version that counts is the payer's highest, or else anybody's highest. So anybody can enter a
-bill for somebody else, but the payer has the last word. Its total is divided by weight. Each
-person's share is then what they owe the payer, unless it is
+bill for somebody else, but the payer has the last word. A version that names another payer passes
+that right on; see ``_last_word``. The total is divided by weight. Each person's share is then what
+they owe the payer, unless it is
 
 - *disputed*: its person or the payer objects, so the payer bears it; or
 - *waiting*: the program of its person or of the payer cannot show expenses yet. Otherwise somebody
@@ -16,7 +17,8 @@ person's share is then what they owe the payer, unless it is
 An objection outlasts edits until it is taken back, so everybody can bring their own balance to
 zero. A *leaver*, who has left the circle, might not see a bill, so any member may object to a
 leaver's share for them. A repayment or *waiver* (a forgiven debt) is a bill with the debtor as
-payer, and the creditor as its only share.
+payer, and the creditor as its only share. The payer's deletion of a repayment leaves the creditor's
+entry alone, unless the payer had seen it.
 
 All members must get the same balances, so the result depends on no clock and on no order of
 arrival. Amounts are integers in thousandths of the currency.
@@ -27,7 +29,15 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
-from lichen.apps.market.expenses.content import BillName, Message, Objection, Tag, Terms, Version
+from lichen.apps.market.expenses.content import (
+    BillName,
+    Message,
+    Objection,
+    Tag,
+    Terms,
+    Version,
+    tag_of,
+)
 from lichen.apps.market.expenses.roster import Roster
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
@@ -53,11 +63,19 @@ class Bill(Hidden, frozen=True, kw_only=True):
     """A bill, repayment or waiver after all known messages about it."""
 
     versions: tuple[Version, ...]
-    """From the lowest rank to the highest: the payer's last, then by number and message id."""
+    """From the lowest rank to the highest: the current one last, and the payer's before it.
+
+    Otherwise they are in the order of number and message id.
+    """
+    last_entered: Version
+    """The current version or, for a deleted bill, the one that bringing it back restores.
+
+    Its total is zero only if that of every version is.
+    """
     objections: tuple[Standing, ...]
     payer: FeedId
     is_by_payer: bool
-    """The payer has written a version, so nobody else's can count."""
+    """The payer has written a version, so nobody else's can count, but see ``_unseen_receipt``."""
     shares: Mapping[FeedId, int]
     """Each person's part of the total, without zeros and tags that name no member known here."""
     counted: Mapping[FeedId, int]
@@ -86,18 +104,15 @@ class Bill(Hidden, frozen=True, kw_only=True):
         return min(self.versions, key=lambda version: (version.number, version.key))
 
     @property
-    def last_entered(self) -> Version:
-        """Return the highest-ranking version whose total is not zero, or else the current one.
-
-        For a deleted bill, this is what bringing it back restores.
-        """
-        entered = [version for version in self.versions if version.terms.value]
-        return entered[-1] if entered else self.current
-
-    @property
     def is_deleted(self) -> bool:
         """Return whether the total is zero."""
         return not self.terms.value
+
+    def highest_number_by(self, person: FeedId, roster: Roster) -> int:
+        """Return the highest number among a person's versions; 0 if they have written none."""
+        people = roster.person_by_key
+        numbers = (version.number for version in self.versions if people[version.author] == person)
+        return max(numbers, default=0)
 
     def state_of(self, person: FeedId) -> ShareState:
         """Return whether the share of somebody in ``shares`` counts, or why not."""
@@ -135,23 +150,38 @@ class Bill(Hidden, frozen=True, kw_only=True):
 
         A version does not name the one before, so the current version's ancestors are guessed. At
         each lower number, the ancestor is the version by the same author as the ancestor above, or
-        else the highest-ranking. A version is lost if it disagrees with the ancestor of its number,
-        or with the current version if its number is at least as high.
+        else with the same payer, or else the highest-ranking. A version is lost if it disagrees
+        with the ancestor of its number, or with the nearest ancestor if its number has none.
         """
         by_number: dict[int, list[Version]] = {}
         for version in self.versions:
             by_number.setdefault(version.number, []).append(version)
+        follow_ups = self._follow_ups_by_payers()
         ancestor = self.current
         lost: set[MsgId] = set()
         for number in sorted(by_number, reverse=True):
             rivals = by_number[number]
             if number < ancestor.number:
-                by_same_author = [
-                    version for version in rivals if version.author == ancestor.author
-                ]
-                ancestor = (by_same_author or rivals)[-1]
+                candidates = [rival for rival in rivals if rival.author == ancestor.author]
+                if not candidates and ancestor.key not in follow_ups:
+                    with_same_payer = [rival for rival in rivals if rival.payer == ancestor.payer]
+                    candidates = with_same_payer or rivals
+                ancestor = candidates[-1] if candidates else ancestor
             lost.update(rival.key for rival in rivals if _differs(rival.terms, ancestor.terms))
         return lost
+
+    def _follow_ups_by_payers(self) -> set[MsgId]:
+        """Return the ids of the versions whose author was the payer in their own previous one.
+
+        Nobody else's version can have counted between the two.
+        """
+        follow_ups = set()
+        is_payer: dict[FeedId, bool] = {}
+        for version in sorted(self.versions, key=_order):
+            if is_payer.get(version.author) and version.terms.kind == "bill":
+                follow_ups.add(version.key)
+            is_payer[version.author] = version.payer == tag_of(version.author)
+        return follow_ups
 
 
 def divide(terms: Terms) -> dict[Tag, int]:
@@ -182,20 +212,32 @@ def divide(terms: Terms) -> dict[Tag, int]:
 def count_bill(messages: Iterable[Message], roster: Roster) -> Bill | None:
     """Return the bill that the messages with one ``BillName`` make.
 
-    Messages of people who were never members are ignored. Returns None if no version is left, as
-    when an objection arrives first, or if the payer is no known member.
+    Messages of people who were never members are ignored, and so are versions whose payer is no
+    known member. Returns None if no version is left, as when an objection arrives first.
     """
     by_members = [message for message in messages if message.author in roster.person_by_key]
-    versions = [message for message in by_members if isinstance(message, Version)]
-    payer = roster.person_by_tag.get(versions[0].name.payer) if versions else None
-    if payer is None:
+    versions = [
+        message
+        for message in by_members
+        if isinstance(message, Version)
+        if message.name.payer in roster.person_by_tag and message.payer in roster.person_by_tag
+    ]
+    if not versions:
         return None
+    versions.sort(key=_order)
+    last_word = _last_word(versions, roster)
+    current = _unseen_receipt(last_word, versions, roster) or last_word
+    payer = roster.person_by_tag[current.payer]
+    last_entered = current
+    if not current.terms.value:
+        entered = [version for version in versions if version.terms.value]
+        last_entered = _last_word(entered, roster) if entered else current
 
     def is_by_payer(version: Version) -> bool:
         return roster.person_by_key[version.author] == payer
 
-    versions.sort(key=lambda version: (is_by_payer(version), version.number, version.key))
-    shares = shares_of(versions[-1].terms, roster)
+    versions.sort(key=lambda version: (version is current, is_by_payer(version)))
+    shares = shares_of(current.terms, roster)
     all_objections = [message for message in by_members if isinstance(message, Objection)]
     # Nobody objects for a payer who has left: one debtor could then erase everybody's debt to them.
     objections = [
@@ -209,13 +251,20 @@ def count_bill(messages: Iterable[Message], roster: Roster) -> Bill | None:
     can_owe = roster.updated - disputed - {payer} if payer in roster.updated else frozenset()
     return Bill(
         versions=tuple(versions),
+        last_entered=last_entered,
         objections=tuple(objections),
         payer=payer,
-        is_by_payer=is_by_payer(versions[-1]),
+        is_by_payer=is_by_payer(last_word),
         shares=shares,
         counted={person: share for person, share in shares.items() if person in can_owe},
         disputed=frozenset(disputed),
     )
+
+
+def named_payers(messages: Iterable[Message], roster: Roster) -> set[FeedId]:
+    """Return everybody whom any version among some messages calls the payer."""
+    tags = {message.payer for message in messages if isinstance(message, Version)}
+    return {roster.person_by_tag[tag] for tag in tags if tag in roster.person_by_tag}
 
 
 def shares_of(terms: Terms, roster: Roster) -> dict[FeedId, int]:
@@ -234,6 +283,61 @@ def are_near(terms: Terms, other: Terms) -> bool:
     """Return whether the dates of two payments are at most ``TWIN_DAYS`` apart."""
     distance = dt.date.fromisoformat(terms.date) - dt.date.fromisoformat(other.date)
     return abs(distance.days) <= TWIN_DAYS
+
+
+def _order(version: Version) -> tuple[int, MsgId]:
+    return version.number, version.key
+
+
+def _last_word(versions: Sequence[Version], roster: Roster) -> Version:
+    """Return the version that counts, of at least one in the order of number and message id.
+
+    The numbers are taken in rising order, beginning with the payer in the bill's name. If the payer
+    has a version with that number or a higher one, their highest is next. Otherwise anybody's is,
+    unless the payer wrote the one before. Each version that is taken says who the payer is from
+    then on.
+
+    The payer is asked first, so that nobody can take a bill from them by naming another payer in a
+    version with a lower number.
+    """
+    highest_by_person = {roster.person_by_key[version.author]: version for version in versions}
+    highest_by_number = {version.number: version for version in versions}
+    payer = roster.person_by_tag[versions[0].name.payer]
+    taken: list[Version] = []
+    for number, anybodys in highest_by_number.items():
+        if taken and number <= taken[-1].number:
+            continue
+        payers_own = highest_by_person.get(payer)
+        if payers_own and payers_own.number >= number:
+            taken.append(payers_own)
+        elif taken and roster.person_by_key[taken[-1].author] == payer:
+            break
+        else:
+            taken.append(anybodys)
+        payer = roster.person_by_tag[taken[-1].payer]
+    return taken[-1]
+
+
+def _unseen_receipt(
+    last_word: Version, versions: Sequence[Version], roster: Roster
+) -> Version | None:
+    """Return the recipient's entry of a repayment that its payer deleted without having seen it.
+
+    Returns None if ``last_word`` is no such deletion. Both people's entries have one name, so
+    undoing one's own mistake would otherwise also delete the other's entry of the real payment.
+    ``versions`` are in the order of number and message id.
+    """
+    people = roster.person_by_key
+    recipient = roster.person_by_tag.get(last_word.terms.recipient or "")
+    is_by_payer = people[last_word.author] == roster.person_by_tag[last_word.payer]
+    if last_word.terms.value or recipient is None or not is_by_payer:
+        return None
+    unseen = [
+        version
+        for version in versions
+        if people[version.author] == recipient and version.number > last_word.seen
+    ]
+    return unseen[-1] if unseen and unseen[-1].terms.value else None
 
 
 def _objections_in_force(objections: Sequence[Objection], roster: Roster) -> list[Standing]:

@@ -34,7 +34,7 @@ SELECT key FROM market_expenses
 WHERE group_id = ? AND circle IN (SELECT value FROM json_each(?)) AND is_silenced = ?
 """
 _MESSAGES = """
-SELECT key, author, sequence, claimed_ms, received_ms, content FROM market_expenses
+SELECT key, author, sequence, claimed_ms, received_ms, received_no, content FROM market_expenses
 WHERE key IN (SELECT value FROM json_each(?))
 """
 _CIRCLE_AND_CONTENT = "SELECT group_id, circle, content FROM market_expenses WHERE key = ?"
@@ -234,16 +234,18 @@ def _stored_keys(peer: Peer, book: Book, *, is_silenced: bool) -> frozenset[str]
 def _read_messages(peer: Peer, keys: Iterable[str]) -> list[Message]:
     messages = []
     for row in peer.private.views.read(_MESSAGES, (as_list([*keys]),)):
-        key, author, sequence, claimed_ms, received_ms, content = row
+        key, author, sequence, claimed_ms, received_ms, received_no, content = row
         assert isinstance(sequence, int)
         assert isinstance(claimed_ms, float)
         assert isinstance(received_ms, float)
+        assert isinstance(received_no, int)
         envelope = Envelope(
             key=MsgId(str(key)),
             author=FeedId(str(author)),
             sequence=sequence,
             claimed_ms=claimed_ms,
             received_ms=received_ms,
+            received_no=received_no,
         )
         if message := parse_message(orjson.loads(str(content)), envelope):
             messages.append(message)

@@ -6,13 +6,16 @@ counts at present, after all edits and objections, from the point of view of thi
 *owner*.
 """
 
+from collections.abc import Mapping
 from decimal import Decimal
 
-from lichen.apps.market.amounts import Amount, format_coins, format_money
+from lichen.appkit.member_names import member_faces
+from lichen.apps.market.amounts import Amount, format_money
 from lichen.apps.market.expenses import books, queries
 from lichen.apps.market.expenses.api import BillSummary
 from lichen.apps.market.expenses.bills import Bill
 from lichen.feed.boxes.hidden import Hidden
+from lichen.people.faces import Face
 from lichen.sdk import FeedId, MsgId, Peer, Words, network_of
 
 
@@ -29,14 +32,12 @@ class Card(Hidden, frozen=True):
 
     If nothing of that is left, the card of an ordinary bill says "does not count".
     """
+    faces: Mapping[FeedId, Face]
+    """The payer and the payee. The page around the card knows only who wrote the post."""
 
     def money(self, value: Decimal, words: Words) -> str:
         """Return a value in the bill's currency, for display."""
         return format_money(Amount(value, self.bill.unit), words)
-
-    def coins(self, value: Decimal, words: Words) -> str:
-        """Return a value for display with the currency's decimal places, but without its name."""
-        return format_coins(Amount(value, self.bill.unit), words)
 
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:
@@ -50,7 +51,15 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
     book, bill = match
     is_blocked = bill.current.author in network_of(peer, peer.id).blocks
     note = "" if is_blocked else bill.terms.note
-    return Card(queries.summary_of(book, bill), book.owner, note, is_reduced_for(bill, book.owner))
+    summary = queries.summary_of(book, bill)
+    people = [person for person in (summary.payer, summary.payee) if person]
+    return Card(
+        bill=summary,
+        owner=book.owner,
+        note=note,
+        is_reduced=is_reduced_for(bill, book.owner),
+        faces=member_faces(peer, people, book.home),
+    )
 
 
 def is_reduced_for(bill: Bill, person: FeedId) -> bool:

@@ -24,7 +24,7 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from lichen.apps.market.expenses.bills import Bill, count_bill
+from lichen.apps.market.expenses.bills import Bill, count_bill, named_payers
 from lichen.apps.market.expenses.content import Message, Objection
 from lichen.apps.market.expenses.roster import Roster
 from lichen.apps.market.expenses.timeline import Timeline
@@ -40,7 +40,9 @@ Of a bill with more steps, the earliest are taken as one, whose kind is ``earlie
 
 Gains = dict[str, int]
 """By currency: the thousandths by which a balance rises, or below zero falls. No entry is 0."""
-StepKind = Literal["message", "earlier", "left", "returned", "removed", "updated", "downgraded"]
+StepKind = Literal[
+    "message", "earlier", "left", "returned", "removed", "voided", "updated", "downgraded"
+]
 """What has arrived:
 
 - ``message``: a version of the bill, or an objection.
@@ -48,6 +50,7 @@ StepKind = Literal["message", "earlier", "left", "returned", "removed", "updated
 - ``left``, ``returned``: a change of membership, which starts or ends an objection for that person.
 - ``removed``: a removal for good, which *silences* the person's latest messages: they stop
   counting.
+- ``voided``: such a removal, if it takes away a repayment, which must then be entered again.
 - ``updated``, ``downgraded``: a change in whether the person's Lichen can show expenses.
 """
 
@@ -117,6 +120,8 @@ def replay(
         new = _count_after(steps, index, silenced_keys, timeline.roster)
         before = _before_later_updates(step, old, timeline, person)
         after = _before_later_updates(step, new, timeline, person)
+        if step.kind == "removed" and _is_repayment(old) and not _is_repayment(new):
+            step = replace(step, kind="voided")
         changes.append(Change(step, before, after))
         old = new
     return changes
@@ -143,6 +148,10 @@ def update_changes(
             if step.cause.received_ms <= end_ms:
                 gain = bill.shares[sharer] if person == bill.payer else -bill.shares[sharer]
                 yield step, {bill.terms.unit: gain if step.kind == "updated" else -gain}
+
+
+def _is_repayment(bill: Bill | None) -> bool:
+    return bill is not None and bill.terms.kind == "payment" and not bill.is_deleted
 
 
 def _before_later_updates(
@@ -237,10 +246,11 @@ def _steps(
 ) -> list[Step]:
     """Return the steps of one bill that can concern a person, in the order of arrival."""
     roster = timeline.roster
+    payers = named_payers([*messages, *silenced], roster)
     steps = [
         Step("message", message, message.author)
         for message in messages
-        if _can_concern(message, person, roster)
+        if _can_concern(message, person, payers, roster)
     ]
     removals = {}
     for message in silenced:
@@ -248,7 +258,7 @@ def _steps(
         # A silenced message counted from its arrival until that of the removal. One that arrived
         # after the removal never changed a balance here.
         has_counted = removal is not None and message.received_ms < removal.received_ms
-        if removal and has_counted and _can_concern(message, person, roster):
+        if removal and has_counted and _can_concern(message, person, payers, roster):
             steps.append(Step("message", message, message.author))
             removals[message.author] = Step("removed", removal, message.author)
 
@@ -266,18 +276,18 @@ def _steps(
     return sorted([*steps, *removals.values(), *membership_steps.values()], key=_arrival)
 
 
-def _can_concern(message: Message, person: FeedId, roster: Roster) -> bool:
+def _can_concern(message: Message, person: FeedId, payers: set[FeedId], roster: Roster) -> bool:
     """Return whether a message can change a person's balance.
 
     A non-member's message cannot. An objection can if it is about the person's share, if the person
-    paid, or if it is the payer's, which stops all shares.
+    paid, or if it is the payer's, which stops all shares. ``payers`` is everybody whom a version of
+    the bill calls the payer.
     """
     speaker = roster.person_by_key.get(message.author)
     if speaker is None or not isinstance(message, Objection):
         return speaker is not None
-    payer = roster.person_by_tag.get(message.name.payer)
     objector = roster.person_by_tag.get(message.for_leaver) if message.for_leaver else speaker
-    return person in (payer, objector) or objector == payer
+    return person == objector or person in payers or objector in payers
 
 
 def _count_after(

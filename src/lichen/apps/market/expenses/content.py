@@ -5,8 +5,8 @@ This module converts between their JSON content and structs. ``view.py`` stores 
 each of which has its whole *terms*. An *objection* keeps a person's share from counting.
 
 A message names people by *tag*, the first 12 characters of a key, so that a bill for 200 people,
-the most that a circle can have, fits into one message. A bill is identified by its payer's tag and
-its ``id``.
+the most that a circle can have, fits into one message. A bill is identified by its ``id`` and the
+tag of the payer for whom it was entered. That name stays if a version names another payer.
 
 Content is untrusted. An invalid message is ignored whole, so the bill's earlier version stands.
 Only an invalid ``note`` or ``kind`` is tolerated. ``docs/reference/messages.md`` has the format.
@@ -17,7 +17,7 @@ import hashlib
 import re
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Literal, NamedTuple, TypedDict, TypeGuard
+from typing import Literal, NamedTuple, NotRequired, TypedDict, TypeGuard
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
@@ -57,6 +57,7 @@ class BillName(NamedTuple):
     """What all versions of a bill, and the objections to it, have in common."""
 
     payer: Tag
+    """The payer for whom the bill was entered. ``Terms.paid_by`` can name another."""
     id: str
 
 
@@ -77,11 +78,19 @@ class Terms(Hidden, frozen=True, kw_only=True):
     """The proportions in which people share the total. The message calls them ``shares``."""
     note: str = ""
     kind: BillKind = "bill"
+    paid_by: Tag | None = None
+    """Who paid; None for the payer in the bill's name."""
 
     @property
     def value(self) -> Decimal:
         """Return the total as a number. It is negative for a refund."""
         return Decimal(self.total)
+
+    @property
+    def recipient(self) -> Tag | None:
+        """Return who received a repayment; None for another kind, or if it has several shares."""
+        is_repayment = self.kind == "payment" and len(self.weights) == 1
+        return next(iter(self.weights)) if is_repayment else None
 
     @property
     def split(self) -> Split:
@@ -106,6 +115,8 @@ class Signed(Hidden, frozen=True, kw_only=True):
     """The time on the author's clock. No balance depends on it, or on ``received_ms``."""
     received_ms: float
     """When the message arrived at this peer."""
+    received_no: int | None = None
+    """The message's place in the order of arrival, which no clock affects. None for a draft."""
 
 
 class Envelope(TypedDict):
@@ -116,6 +127,7 @@ class Envelope(TypedDict):
     sequence: int
     claimed_ms: float
     received_ms: float
+    received_no: NotRequired[int]
 
 
 class Version(Signed, frozen=True, kw_only=True):
@@ -123,8 +135,18 @@ class Version(Signed, frozen=True, kw_only=True):
 
     name: BillName
     number: int
-    """The message's ``version``. The payer's highest counts, or else anybody's highest."""
+    """The message's ``version``. ``bills.py`` says which version counts."""
     terms: Terms
+    seen: int = 0
+    """In the deletion of a repayment: the highest number of the recipient's that it deletes.
+
+    Zero if its author knew of none.
+    """
+
+    @property
+    def payer(self) -> Tag:
+        """Return who paid, according to this version."""
+        return self.terms.paid_by or self.name.payer
 
 
 class Objection(Signed, frozen=True, kw_only=True):
@@ -165,7 +187,7 @@ def encode_message(message: Message) -> Content:
     name: Content = {"payer": message.name.payer, "id": message.name.id}
     if isinstance(message, Objection):
         content: Content = {"type": OBJECTION, **name, "objects": message.objects}
-        optional = {"for": message.for_leaver, "note": message.note}
+        optional: Content = {"for": message.for_leaver, "note": message.note}
     else:
         terms = message.terms
         content = {
@@ -177,7 +199,12 @@ def encode_message(message: Message) -> Content:
             "date": terms.date,
             "shares": dict(sorted(terms.weights.items())),
         }
-        optional = {"note": terms.note, "kind": None if terms.kind == "bill" else terms.kind}
+        optional = {
+            "note": terms.note,
+            "kind": None if terms.kind == "bill" else terms.kind,
+            "paidBy": terms.paid_by,
+            "seen": message.seen,
+        }
     return content | {field: value for field, value in optional.items() if value}
 
 
@@ -193,7 +220,10 @@ def parse_message(content: Mapping[str, JsonValue], envelope: Envelope) -> Messa
         terms = parse_terms(content)
         if terms is None or not _is_number(number):
             return None
-        return Version(**envelope, name=name, number=number, terms=terms)
+        seen = content.get("seen")
+        if seen is not None and not _is_number(seen):
+            return None
+        return Version(**envelope, name=name, number=number, terms=terms, seen=seen or 0)
 
     objects = content.get("objects")
     for_leaver = content.get("for")
@@ -221,8 +251,17 @@ def parse_terms(content: Mapping[str, JsonValue]) -> Terms | None:
     }
     if len(weights) < len(shares):
         return None
+    paid_by = content.get("paidBy")
+    if paid_by is not None and not _matches(paid_by, _TAG):
+        return None
     return Terms(
-        unit=unit, total=total, date=date, weights=weights, note=_note(content), kind=_kind(content)
+        unit=unit,
+        total=total,
+        date=date,
+        weights=weights,
+        note=_note(content),
+        kind=_kind(content),
+        paid_by=paid_by,
     )
 
 

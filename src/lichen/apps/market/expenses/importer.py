@@ -89,7 +89,7 @@ async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.Impo
         await signing.check_member(peer, book)
         # ``check_member`` lets a leaver settle up. New bills are for members.
         if peer.id not in book.roster.present:
-            raise ApiError("refused", wording.ONLY_MEMBERS)
+            raise ApiError("refused", wording.HAS_LEFT)
         everybody = sorted({*book.roster.person_by_key.values()})
         # Errors use names with a mark that tells namesakes apart. Columns are matched without it.
         names = await names_in(peer, book.home.id, everybody)
@@ -252,16 +252,19 @@ def _check_totals(book: Book, export: Export, people: People, rows: Iterable[_Ro
 
 def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> list[_Row]:
     """Return the rows, each marked as known, duplicate or new."""
-    # These go by person and not by tag, since a bill may be named after another key of its payer.
-    in_book = {(bill.payer, bill.name.id): bill for bill in book.ledger.bills.values()}
-    in_file = {(row.payer, row.draft.name.id) for row in rows}
+
+    def origin(name: BillName) -> tuple[FeedId, str]:
+        # By person and not by tag, since a bill may be named after another key of its payer.
+        return book.roster.person_by_tag[name.payer], name.id
+
+    in_book = {origin(name): bill for name, bill in book.ledger.bills.items()}
+    in_file = {origin(row.draft.name) for row in rows}
     twins = _OtherBills(
-        bill for bill in book.ledger.newest_first if (bill.payer, bill.name.id) not in in_file
+        bill for bill in book.ledger.newest_first if origin(bill.name) not in in_file
     )
     # An earlier import may have given the payer's column to another member.
     earlier_bills = [
-        in_book.get((row.payer, row.draft.name.id)) or twins.take_by_id(row.draft.name.id)
-        for row in rows
+        in_book.get(origin(row.draft.name)) or twins.take_by_id(row.draft.name.id) for row in rows
     ]
     unknown = [index for index, bill in enumerate(earlier_bills) if bill is None]
     twin_by_index: dict[int, Bill] = {}

@@ -15,7 +15,7 @@ in the circle's minutes that removed them. A *book* is a circle's bills and memb
 
 from collections import Counter
 
-from lichen.apps.market.expenses.bills import Bill, count_bill
+from lichen.apps.market.expenses.bills import Bill, count_bill, named_payers
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import BillName, Message, Version
 from lichen.apps.market.expenses.roster import departure_of
@@ -27,6 +27,8 @@ SAME_SYNC_MS = 10 * 60 * 1000
 
 Feeds arrive in any order, so one sync can bring the notice before an earlier bill.
 """
+CLOCK_DRIFT_MS = 10 * 60 * 1000
+"""How far an author's clock may be ahead of this peer's, and still say when a bill was written."""
 
 
 def harmed_leavers(book: Book, new: Bill) -> list[FeedId]:
@@ -37,7 +39,7 @@ def harmed_leavers(book: Book, new: Bill) -> list[FeedId]:
     """
     old = book.ledger.bills.get(new.name)
     harmed = []
-    involved = {new.payer, *new.shares, *(old.shares if old else ())}
+    involved = {new.payer, *new.shares, *((old.payer, *old.shares) if old else ())}
     for leaver in sorted(involved - book.roster.present):
         gains = _gains(leaver, old, new)
         # Being paid back lowers a balance, which is no loss as long as it stays at zero or above.
@@ -55,21 +57,51 @@ def harmed_leavers(book: Book, new: Bill) -> list[FeedId]:
 
 
 def charged_leavers(book: Book, bill: Bill) -> list[FeedId]:
-    """Return whose debt a bill of the book has raised after they left.
+    """Return whose balance a bill of the book has lowered after they left.
 
-    A leaver for whom somebody objects is left out, since their share does not count.
+    A leaver for whom somebody objects is left out, since their share does not count. So is one who
+    was paid back what was due.
     """
     charged = []
-    for leaver in sorted({bill.payer, *bill.counted} - book.roster.present):
+    # An earlier payer has lost their credit.
+    involved = {*named_payers(bill.versions, book.roster), *bill.counted}
+    for leaver in sorted(involved - book.roster.present):
         departure = departure_of(book.circles, leaver)
-        # The balance includes this repayment. At zero or above, the leaver got only what was owed.
-        is_paid_back = _is_repayment_to(leaver, bill) and _balance_of(book, leaver, bill) >= 0
-        if departure is None or is_paid_back:
+        if departure is None:
             continue
         at_departure = _bill_at_departure(book, bill.name, leaver, departure)
-        if at_departure is not bill and min(_gains(leaver, at_departure, bill).values()) < 0:
+        if at_departure is bill or min(_gains(leaver, at_departure, bill).values()) >= 0:
+            continue
+        if not (_is_repayment_to(leaver, bill) and _was_due(book, leaver, bill, departure)):
             charged.append(leaver)
     return charged
+
+
+def _was_due(book: Book, leaver: FeedId, repayment: Bill, departure: Statement) -> bool:
+    """Return whether a leaver is at zero or above with a repayment, now or when it was entered.
+
+    So a later entry or objection that takes them below zero casts no doubt on the repayment.
+    """
+    balance = _balance_of(book, leaver, repayment)
+    if balance >= 0:
+        return True
+
+    def came_before(message: Message) -> bool:
+        # An author can claim any time, so the time of arrival counts too.
+        if message.received_ms + SAME_SYNC_MS < repayment.current.received_ms:
+            return True
+        # A leaver may be out of touch, so that what they have written since reaches nobody in time.
+        cutoff = departure if message.author == leaver else repayment.current
+        return message.claimed_ms <= cutoff.claimed_ms
+
+    def change_by(bill: Bill | None) -> int:
+        return bill.change_for(leaver) if bill and bill.terms.unit == repayment.terms.unit else 0
+
+    for name, messages in book.ledger.messages.items():
+        if name != repayment.name and not all(map(came_before, messages)):
+            earlier = count_bill(filter(came_before, messages), book.roster)
+            balance += change_by(earlier) - change_by(book.ledger.bills.get(name))
+    return balance >= 0
 
 
 def _gains(person: FeedId, old: Bill | None, new: Bill) -> Counter[str]:
@@ -116,6 +148,13 @@ def _could_see(leaver: FeedId, message: Message, departure: Statement) -> bool:
     """
     if message.author == leaver or not isinstance(message, Version):
         return True
+    arrived_first = message.received_no is not None and message.received_no < departure.received_no
+    # This peer's clock was ahead at the arrival, so only the order is known.
+    if arrived_first and message.received_ms > departure.received_ms:
+        return True
     # An author can claim any time, so the time of arrival counts too.
-    is_claimed_before = message.claimed_ms <= departure.claimed_ms
-    return is_claimed_before and message.received_ms <= departure.received_ms + SAME_SYNC_MS
+    if message.received_ms > departure.received_ms + SAME_SYNC_MS:
+        return False
+    # Nothing is written after its arrival, so such a claim comes from a clock that was ahead.
+    is_claim_wrong = message.claimed_ms > message.received_ms + CLOCK_DRIFT_MS
+    return is_claim_wrong or min(message.claimed_ms, message.received_ms) <= departure.claimed_ms

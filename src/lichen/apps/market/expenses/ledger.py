@@ -24,7 +24,14 @@ from itertools import count
 from lichen.apps.market import payment_plan
 from lichen.apps.market.amounts import encode_value
 from lichen.apps.market.expenses.bills import Bill, count_bill
-from lichen.apps.market.expenses.content import BillKind, BillName, Message, derived_id, tag_of
+from lichen.apps.market.expenses.content import (
+    NUMBER_LIMIT,
+    BillKind,
+    BillName,
+    Message,
+    derived_id,
+    tag_of,
+)
 from lichen.apps.market.expenses.roster import Roster
 from lichen.feed.message import FeedId
 
@@ -40,15 +47,10 @@ class Ledger:
         self.messages: dict[BillName, tuple[Message, ...]] = {}
         """All messages, including those that make no bill yet, such as an early objection."""
         self.bills: dict[BillName, Bill] = {}
-        """Deleted bills stay, since their names are taken."""
+        """Deleted bills stay, since they can be brought back."""
         self._balances: dict[str, Counter[FeedId]] = {}
         self._waiting: Counter[FeedId] = Counter()
         """In how many bills a share waits for each person's update of Lichen."""
-        self._leavers_debts: Counter[tuple[str, FeedId, FeedId]] = Counter()
-        """By currency, leaver and partner: what the leaver owes through their common bills.
-
-        A leaver may never pay, so the plan settles these debts first, and with those partners.
-        """
         self._by_date: dict[tuple[str, BillName], Bill] = {}
         """The bills that are not deleted. They stay sorted, so that sorting in one more is fast."""
         self._plans: dict[str, Plan] = {}
@@ -57,8 +59,8 @@ class Ledger:
     def with_messages(self, messages: Iterable[Message]) -> Ledger:
         """Return a ledger with some more messages, in any order. None of them may be in this one.
 
-        Bills that the messages do not name remain the same objects, by which ``news.py`` tells that
-        they are unchanged.
+        The other bills keep the same tuples of messages, by which ``news.py`` tells that they are
+        unchanged.
         """
         new_messages: dict[BillName, list[Message]] = {}
         for message in messages:
@@ -71,7 +73,6 @@ class Ledger:
         ledger.bills = dict(self.bills)
         ledger._balances = {unit: sums.copy() for unit, sums in self._balances.items()}
         ledger._waiting = self._waiting.copy()
-        ledger._leavers_debts = self._leavers_debts.copy()
         ledger._by_date = dict(self._by_date)
         for name, added in new_messages.items():
             ledger.messages[name] = (*self.messages.get(name, ()), *added)
@@ -95,14 +96,6 @@ class Ledger:
         if waiting := bill.shares.keys() - bill.counted.keys() - bill.disputed - {bill.payer}:
             for person in {bill.payer, *waiting} - self.roster.updated:
                 self._waiting[person] += sign
-
-        unit = bill.terms.unit
-        present = self.roster.present
-        for leaver in bill.counted.keys() - present:
-            self._leavers_debts[unit, leaver, bill.payer] += sign * bill.counted[leaver]
-        if bill.payer not in present:
-            for person, share in bill.counted.items():
-                self._leavers_debts[unit, bill.payer, person] -= sign * share
 
     @cached_property
     def newest_first(self) -> list[Bill]:
@@ -154,26 +147,34 @@ class Ledger:
         return turns
 
     def _settle(self, unit: str) -> Plan:
-        return payment_plan.settle_up(
-            self.balances(unit),
-            self._turns.get(unit, ()),
-            present=self.roster.present,
-            owed=lambda leaver, partner: self._leavers_debts[unit, leaver, partner],
-        )
+        turns = self._turns.get(unit, ())
+        return payment_plan.settle_balances(self.balances(unit), turns, present=self.roster.present)
 
     def next_payment_name(
         self, payer: FeedId, payee: FeedId, kind: BillKind, unit: str, value: Decimal
     ) -> BillName:
         """Return the name of a new repayment or waiver.
 
-        It derives from the payment and the number of equal ones before it, including deleted ones.
-        So if both people enter the payment while they are apart, it counts once, whatever other
-        payments either knows.
+        It derives from the payment and the number of equal ones before it. So if both people enter
+        the payment while they are apart, it counts once, whatever other payments either knows.
         """
         tag = tag_of(payer)
         parts = tag, tag_of(payee), kind, unit, encode_value(value)
         names = (BillName(tag, derived_id(*parts, earlier_count)) for earlier_count in count())
-        return next(name for name in names if name not in self.bills)
+        return next(name for name in names if self._is_free(name, payer, payee))
+
+    def _is_free(self, name: BillName, payer: FeedId, payee: FeedId) -> bool:
+        """Return whether a new payment between two people can take a name.
+
+        The name of a deleted repayment is used again, since the other person may never have heard
+        of it and then uses that name too. It stays taken if the new payment would not count.
+        """
+        bill = self.bills.get(name)
+        if bill is None:
+            return True
+        has_same_people = bill.payer == payer and bill.terms.recipient == tag_of(payee)
+        is_undone = bill.is_deleted and has_same_people and not bill.objections
+        return is_undone and all(version.number + 1 < NUMBER_LIMIT for version in bill.versions)
 
     def paid_by(self, payer: FeedId) -> Iterator[Bill]:
         """Yield the bills of a payer under any of their keys, including deleted ones."""

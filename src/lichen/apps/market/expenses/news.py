@@ -10,15 +10,14 @@ Blocking or muting somebody only leaves their text out. The owner also hears of 
 that lost, of an objection to a bill that they paid, and of any bill that charges a *leaver*, who
 has left the circle and might not see it.
 
-Three kinds of news are merged into one item:
+Two kinds of news are merged into one item:
 
-- a *run* of bills that follow each other directly in a feed, as in an import;
-- a change of payer, which is published as a deletion and a new bill; and
+- a *run* of bills that follow each other directly in a feed, as in an import; and
 - somebody's update of Lichen or removal for good, which can change many bills. An update makes the
   shares count that waited for it. A removal *silences* the person's latest messages.
 
 Every page asks for the items. So the news of each bill is kept for as long as the ledger holds the
-same ``Bill`` object, and one more message replays only its own bill.
+same tuple of messages about it, and one more message replays only its own bill.
 """
 
 import threading
@@ -27,13 +26,11 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter
 
-from msgspec.structs import replace
-
 from lichen.apps.market.expenses import books, news_wording
-from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.bills import Bill, named_payers
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.changes import Change, Gains, Step, replay, update_changes
-from lichen.apps.market.expenses.content import BillName, Message, Objection, Version, derived_id
+from lichen.apps.market.expenses.content import BillName, Message, Objection, Version
 from lichen.apps.market.expenses.leavers import charged_leavers
 from lichen.apps.market.expenses.timeline import Timeline, read_timeline
 from lichen.apps.market.paths import expense_path, expenses_path
@@ -64,15 +61,6 @@ class _Entering(Hidden, frozen=True):
         return self.version.author, self.version.sequence
 
 
-class _Deletion(Hidden, frozen=True):
-    """A version that deleted a bill. A change of the payer begins with one."""
-
-    change: Change
-    item: ActivityItem
-    successor_id: str
-    """The id that ``actions.edit`` gives the new bill, if this is a change of payer."""
-
-
 class _BillNews(Hidden, frozen=True):
     """What the owner is told about one bill."""
 
@@ -85,8 +73,6 @@ class _BillNews(Hidden, frozen=True):
 
     Each gets one item for all the bills that it changed.
     """
-    deletion: _Deletion | None
-    """The latest deletion that has an item; None if there is none."""
 
 
 class BookNews:
@@ -101,8 +87,8 @@ class BookNews:
         self.timeline = timeline
         self.hidden = hidden
         """The blocked and muted people."""
-        self._bills: Mapping[BillName, Bill] = {}
-        """The bills of the last call. With ``_silenced``, they show what has changed since."""
+        self._messages: Mapping[BillName, Sequence[Message]] = {}
+        """The messages of the last call. With ``_silenced``, they show what has changed since."""
         self._silenced: dict[BillName, list[Message]] = {}
         self._position_by_bill: dict[BillName, _Position] = {}
         """Where each bill's entering is in ``_enterings``."""
@@ -118,55 +104,26 @@ class BookNews:
         ``silenced`` are the book's messages that a removal for good has taken out.
         """
         self.book = book
-        bills = book.ledger.bills
+        messages = book.ledger.messages
         silenced_by_bill: dict[BillName, list[Message]] = {}
         for message in silenced:
             silenced_by_bill.setdefault(message.name, []).append(message)
 
-        changed = {name for name, bill in bills.items() if self._bills.get(name) is not bill}
-        changed |= self._bills.keys() - bills.keys()
+        changed = {name for name in messages if self._messages.get(name) is not messages[name]}
+        changed |= self._messages.keys() - messages.keys()
         if silenced_by_bill != self._silenced:
             changed |= silenced_by_bill.keys() | self._silenced.keys()
         self._replay(changed, silenced_by_bill)
-        self._bills = bills
+        self._messages = messages
         self._silenced = silenced_by_bill
 
         later_news = self._later_news.values()
         bill_items = chain(*self._items_by_run.values(), *(news.items for news in later_news))
-        deletions = (news.deletion for news in later_news if news.deletion)
         return [
-            *self._with_new_payers(bill_items, deletions),
+            *bill_items,
             *self._items_of_shared_steps(pair for news in later_news for pair in news.shared_steps),
             *self._takeover_items(),
         ]
-
-    def _with_new_payers(
-        self, items: Iterable[ActivityItem], deletions: Iterable[_Deletion]
-    ) -> Iterable[ActivityItem]:
-        """Return the items, with one instead of two for each change of a bill's payer.
-
-        Such a change is a deletion whose author's next message enters a bill with the
-        ``successor_id``.
-        """
-        by_id = {item.id: item for item in items}
-        owner = self.book.owner
-        for deletion in deletions:
-            change = deletion.change
-            cause = change.step.cause
-            entering = self._enterings.get((cause.author, cause.sequence + 1))
-            if entering is None or entering.version.name.id != deletion.successor_id:
-                continue
-            # The new bill has no item of its own if it does not concern the owner, or if it was
-            # merged into the item of a run. The deletion's item then stays.
-            if entering.item and entering.item.id in by_id:
-                effect = news_wording.describe_effect(
-                    _sum_of_gains([change.gains(owner), entering.gains]),
-                    _sum_of_gains([change.expected_gains(owner), entering.expected_gains]),
-                )
-                sentence = news_wording.describe_new_payer(effect)
-                by_id[entering.item.id] = replace(entering.item, sentence=sentence)
-                by_id.pop(deletion.item.id, None)
-        return by_id.values()
 
     def _replay(
         self, names: Iterable[BillName], silenced: Mapping[BillName, Sequence[Message]]
@@ -217,27 +174,25 @@ class BookNews:
         shared_steps = [*update_changes(changes, self.timeline, owner)]
         silenced_keys = {message.key for message in silenced}
         entering = None
-        deletion = None
         items = []
         for change in changes:
             step = change.step
-            if step.kind == "removed":
-                shared_steps.append((step, change.gains(owner)))
+            if step.kind in ("removed", "voided"):
+                if gains := change.gains(owner):
+                    shared_steps.append((step, gains))
             # A silenced message gets no item. The item of the removal says what it has undone.
             elif bill and (step.kind == "earlier" or step.cause.key not in silenced_keys):
                 item = self._change_item(bill, change)
                 is_first_message = step.kind == "message" and change.old is None
                 if is_first_message and isinstance(step.cause, Version):
-                    gains = change.gains(owner), change.expected_gains(owner)
-                    entering = _Entering(step.cause, item, *gains)
+                    entering = _Entering(
+                        step.cause, item, change.gains(owner), change.expected_gains(owner)
+                    )
                 elif item:
                     items.append(item)
-                    if change.new and change.new.is_deleted:
-                        successor_id = derived_id(*bill.name, change.new.last_entered.number)
-                        deletion = _Deletion(change, item, successor_id)
         if bill:
             items += [*self._lost_items(bill), *self._leaver_items(bill)]
-        return _BillNews(entering, items, shared_steps, deletion)
+        return _BillNews(entering, items, shared_steps)
 
     def _change_item(self, bill: Bill, change: Change) -> ActivityItem | None:
         """Return a step's item; None for the owner's own message, or if it is no news to them.
@@ -290,11 +245,12 @@ class BookNews:
     def _leaver_items(self, bill: Bill) -> Iterator[ActivityItem]:
         """Yield an item for each leaver whom the bill has charged since they left."""
         version = bill.current
+        payers = named_payers(bill.versions, self.book.roster)
         # ``charged_leavers`` counts the bill again, which most bills do not need.
         may_charge = any(
             version.claimed_ms > departure.claimed_ms or version.received_ms > departure.received_ms
             for leaver, departure in self.timeline.departures.items()
-            if leaver == bill.payer or leaver in bill.counted
+            if leaver in payers or leaver in bill.counted
         )
         if not may_charge:
             return
@@ -302,7 +258,8 @@ class BookNews:
             # A leaver who still reads the circle gets the item of their changed balance.
             if leaver != self.book.owner:
                 text = self._note_of(bill.last_entered)
-                sentence = news_wording.CHARGED
+                is_repaid = bill.terms.kind == "payment" and leaver in bill.counted
+                sentence = news_wording.OVERPAID if is_repaid else news_wording.CHARGED
                 yield self._item("charged", version, leaver, sentence, bill=bill, text=text)
 
     def _run_items(self, run: Sequence[_Entering]) -> list[ActivityItem]:
@@ -321,7 +278,7 @@ class BookNews:
     def _items_of_shared_steps(self, steps: Iterable[tuple[Step, Gains]]) -> Iterator[ActivityItem]:
         """Yield one item for each update, downgrade or removal, with its gains in all bills.
 
-        A step whose gains cancel out gets none.
+        The repayments that a removal voids get their own. A step whose gains cancel out gets none.
         """
         by_cause: dict[tuple[str, MsgId, FeedId], tuple[Step, list[Gains]]] = {}
         for step, gains in steps:
@@ -329,7 +286,11 @@ class BookNews:
             by_cause.setdefault(cause, (step, []))[1].append(gains)
         for step, all_gains in by_cause.values():
             if effect := news_wording.describe_effect(_sum_of_gains(all_gains), {}):
-                sentence = news_wording.describe_circle_step(step, self.book.owner, effect)
+                owner = self.book.owner
+                if step.kind == "voided":
+                    sentence = news_wording.describe_voided(step, owner, len(all_gains), effect)
+                else:
+                    sentence = news_wording.describe_circle_step(step, owner, effect)
                 yield self._item(step.kind, step.cause, step.subject, sentence)
 
     def _takeover_items(self) -> Iterator[ActivityItem]:
@@ -383,7 +344,7 @@ class BookNews:
         people = self.book.roster.person_by_tag
         own_tags = {tag for tag, person in people.items() if person == self.book.owner}
         has_share = any(version.terms.weights.keys() & own_tags for version in bill.versions)
-        return has_share or bill.payer == self.book.owner
+        return has_share or self.book.owner in named_payers(bill.versions, self.book.roster)
 
     def _note_of(self, message: Message) -> str:
         """Return a message's note; empty if the owner blocks or mutes its author."""

@@ -24,7 +24,10 @@ from lichen.words import N_, N_many, Phrase
 
 LOST = N_("Your change to a bill was overruled by one that {name} made meanwhile", name="{name}")
 """For the owner's edit that lost to another, which was written while the two were apart."""
-CHARGED = N_("{name} has left and cannot object, but a bill has raised their debt", name="{name}")
+CHARGED = N_(
+    "{name} has left and cannot object, but a bill has lowered their balance", name="{name}"
+)
+OVERPAID = N_("{name} has left, and a repayment to them is more than was due", name="{name}")
 TAKEN_OVER = N_("Your old identity's bills and balance in Expenses are now yours")
 """For the owner's new key, once the steward has admitted it in place of the old one."""
 _OBJECTED = N_("{name} objected to a bill that you paid", name="{name}")
@@ -41,6 +44,9 @@ def describe_change(change: Change, owner: FeedId, roster: Roster) -> Phrase | N
     if step.kind == "earlier":
         effect = effect or N_("it left your balance as it was")
         return N_("A bill was changed many times: {effect}", effect=effect)
+    if _has_new_payer(change.old, bill) and (effect or owner in bill.shares):
+        effect = effect or N_("your balance stays as it is")
+        return N_("{name} changed who paid a bill: {effect}", name="{name}", effect=effect)
     # Without an effect, the only news is an objection to the owner's bill, such as a second one to
     # the same share.
     if effect is None:
@@ -84,15 +90,31 @@ def describe_run(count: int, effect: Phrase | None) -> Phrase:
     )
 
 
-def describe_new_payer(effect: Phrase | None) -> Phrase:
-    """Return the news of a bill that was replaced by one with another payer."""
-    effect = effect or N_("your balance stays as it is")
-    return N_("{name} changed who paid a bill: {effect}", name="{name}", effect=effect)
-
-
 def with_dispute(sentence: Phrase) -> Phrase:
     """Return the news of a repayment or waiver to which somebody has objected since."""
     return N_("{news} (disputed, so it does not count)", news=sentence)
+
+
+def describe_voided(step: Step, owner: FeedId, count: int, effect: Phrase) -> Phrase:
+    """Return the news that a removal for good has voided ``count`` of the owner's repayments."""
+    if step.subject == owner:
+        return N_many(
+            "You were removed for good, so {n} repayment that you entered is void: {effect}. "
+            "Ask the other person to enter it.",
+            "You were removed for good, so {n} repayments that you entered are void: {effect}. "
+            "Ask the other people to enter them.",
+            count,
+            effect=effect,
+        )
+    return N_many(
+        "{name} was removed for good, so {n} repayment that they entered is void: {effect}. "
+        "If it was paid, enter it again.",
+        "{name} was removed for good, so {n} repayments that they entered are void: {effect}. "
+        "If they were paid, enter them again.",
+        count,
+        name="{name}",
+        effect=effect,
+    )
 
 
 def describe_circle_step(step: Step, owner: FeedId, effect: Phrase) -> Phrase:
@@ -103,6 +125,10 @@ def describe_circle_step(step: Step, owner: FeedId, effect: Phrase) -> Phrase:
     expenses.
     """
     parts = {"name": "{name}", "effect": effect}
+    if step.subject == owner and step.kind == "removed":
+        return N_(
+            "You were removed for good, so your last changes are void: {effect}", effect=effect
+        )
     if step.kind == "removed":
         return N_("{name} was removed for good, so their last changes are void: {effect}", **parts)
     # No effect is named: the items of the bills have these amounts already.
@@ -159,8 +185,10 @@ def _describe_payment(
     parts = {"name": "{name}", "effect": effect}
     is_waiver = bill.terms.kind == "waiver"
     is_between_both = {bill.payer, *bill.shares} == {author, owner}
+    # A repayment that is entered after an equal one was deleted is a version of that one.
+    is_new = _is_new(old, bill) or (old is not None and old.is_deleted)
     # These sentences speak of "you" and ``{name}``, so they need the author to be the other party.
-    if _is_new(old, bill) and is_between_both and bill.terms.value > 0:
+    if is_new and is_between_both and bill.terms.value > 0:
         paid = {"name": "{name}", "amount": _total(bill)}
         if is_waiver and owner == bill.payer:
             return N_("{name} forgave you a debt of {amount}", **paid)
@@ -175,9 +203,16 @@ def _describe_payment(
         return N_("{name} changed what is forgiven: {effect}", **parts)
     if bill.is_deleted:
         return N_("{name} deleted a repayment: {effect}", **parts)
-    if _is_new(old, bill):
+    if is_new:
         return N_("{name} entered a repayment: {effect}", **parts)
     return N_("{name} changed a repayment: {effect}", **parts)
+
+
+def _has_new_payer(old: Bill | None, bill: Bill) -> bool:
+    """Return whether a step changed who paid a bill, without deleting it or bringing it back."""
+    if old is None or old.is_deleted or bill.is_deleted:
+        return False
+    return old.payer != bill.payer
 
 
 def _is_new(old: Bill | None, bill: Bill) -> bool:

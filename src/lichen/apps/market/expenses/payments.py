@@ -20,6 +20,7 @@ from lichen.apps.market.expenses import actions, api, books, queries, signing, t
 from lichen.apps.market.expenses.bills import Bill, are_near
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import BillName, Terms, tag_of
+from lichen.apps.market.expenses.wording import CANNOT_PAY
 from lichen.apps.market.members import names_in
 from lichen.sdk import ApiError, FeedId, Peer
 from lichen.words import N_
@@ -34,11 +35,14 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
     """
     async with signing.locked(peer):
         book = await books.open_book(peer, request.circle)
-        await signing.check_member(peer, book)
+        await signing.check_member(peer, book, hint=CANNOT_PAY)
         payer = terms.person_of(book, request.payer or peer.id)
         payee = terms.person_of(book, request.payee or peer.id)
         _check_people(peer, payer, payee, is_waiver=request.forgive)
         earlier = book.ledger.bills.get(BillName(tag_of(payer), request.id))
+        # After a deletion, the request is for a new payment, which may get the same id.
+        if earlier and earlier.is_deleted:
+            earlier = None
         # Without an amount, a repeat must end here: the plan no longer proposes this payment.
         if earlier and not request.amount:
             return await actions.result_of_repeat(book, earlier)
@@ -52,8 +56,8 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
             note=terms.read_note(request.note),
             kind="waiver" if request.forgive else "payment",
         )
-        # After a deletion, or with another amount, the request is for a new payment.
-        if earlier and not earlier.is_deleted and _amount_of(earlier) == total:
+        # With another amount, the request is for a new payment.
+        if earlier and _amount_of(earlier) == total:
             return await actions.result_of_repeat(book, earlier)
 
         due = await asyncio.to_thread(_most_due, book, payer, payee, total.unit)
@@ -82,16 +86,10 @@ def _check_people(peer: Peer, payer: FeedId, payee: FeedId, *, is_waiver: bool) 
 
 
 def _most_due(book: Book, debtor: FeedId, creditor: FeedId, unit: str) -> Decimal:
-    """Return the most that a debtor can pay a creditor without overpaying; zero if nothing.
-
-    That is what both balances allow, or what the plan proposes if that is more. It can be, since
-    somebody who has left settles with the people they dealt with, whatever those people's balances
-    are.
-    """
+    """Return the most that a debtor can pay a creditor without overpaying; zero if nothing."""
     balances = book.ledger.balances(unit)
-    proposed = book.ledger.plan(unit).get((debtor, creditor), 0)
     balances_allow = min(-balances.get(debtor, 0), balances.get(creditor, 0))
-    return queries.value_of(max(proposed, balances_allow), unit)
+    return queries.value_of(max(balances_allow, 0), unit)
 
 
 async def _amount_to_pay(

@@ -8,7 +8,7 @@ user, writes to.
 
 import asyncio
 
-from lichen.apps.market.expenses import api, books
+from lichen.apps.market.expenses import api, books, signing
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.members import plain_names_in
 from lichen.sdk import ApiError, Circle, FeedId, MsgId, Peer
@@ -64,4 +64,7 @@ async def people_of(peer: Peer, book: Book) -> api.CirclePeople:
         )
         for person, keys in keys_by_person.items()
     ]
-    return api.CirclePeople(circle=book.home.id, owner=book.owner, people=people)
+    refusal = await asyncio.to_thread(signing.refusal_to_write, peer, book)
+    return api.CirclePeople(
+        circle=book.home.id, owner=book.owner, people=people, may_write=refusal is None
+    )

@@ -135,13 +135,16 @@ def proposed_payments(book: Book, unit: str, person: FeedId | None = None) -> li
 def gaps_of(peer: Peer, book: Book) -> list[Gap]:
     """Return why bills may be withheld from the owner or from another member; empty if not known.
 
-    If the owner lacks the group's newest key, they can read no new bills at all, and only that is
-    reported. Otherwise the gaps are blocks between members, which can keep feeds from being passed
-    on.
+    If the owner lacks the group's newest key or is no longer in the group, they may get no new
+    bills at all, and only that is reported. Otherwise the gaps are blocks, which can keep feeds
+    from being passed on.
     """
     if peer.groups.keys.status(book.home.readers).lacks_key:
         return [Gap("key", peer.id)]
-    members = sorted(book.roster.present)
+    if not peer.circles.is_open(book.home):
+        return [Gap("left", peer.id)]
+    # An owner who has left is still affected by a member's block.
+    members = sorted({*book.roster.present, peer.id})
     return block_gaps(peer, members, members)
 
 
@@ -164,6 +167,7 @@ def _history_entry(
         author=book.roster.person_by_key[version.author],
         at_ms=_at_ms(version),
         version=version.number,
+        payer=book.roster.person_by_tag[version.payer],
         unit=terms.unit,
         total=terms.value,
         date=terms.date,

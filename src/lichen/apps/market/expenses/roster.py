@@ -57,8 +57,8 @@ def roster_of(
     person_by_key = {key: key for key in sorted(keys)}
     for old, new in replacements:
         successor = person_by_key.get(new)
-        # Whoever is still a member keeps their balance, even if a continuation that no longer holds
-        # has replaced them.
+        # Whoever is still a member keeps their balance, even if a continuation that does not hold
+        # for them has replaced them.
         if successor is None or old in members or person_by_key.get(old) != old:
             continue
         # Keys that ``old`` had replaced move along with it.
@@ -103,12 +103,53 @@ def departure_of(circles: Sequence[Circle], leaver: FeedId) -> Statement | None:
 
 
 def _present(circles: Sequence[Circle]) -> set[FeedId]:
-    """Return who has not left, going by the continuations that hold for everybody."""
-    # None asks for the continuation that holds for every reader, whoever has joined it.
+    """Return who has not left, going by the continuations that hold for everybody or for them."""
+    succession = _succession(circles, None)
+    present = _remaining_after(succession)
+    if len(succession) == len(circles):
+        return present
+
+    # A deputy was dismissed while apart. Their continuation is final for whoever has followed it,
+    # so it can remove or replace those people, but not those who stayed.
+    followers_by_line: dict[tuple[MsgId, ...], set[FeedId]] = {}
+    for member in present:
+        line = tuple(circle.id for circle in _succession(circles, member))
+        followers_by_line.setdefault(line, set()).add(member)
+    by_id = {circle.id: circle for circle in circles}
+    for line, followers in followers_by_line.items():
+        present -= followers - _remaining_after([by_id[circle_id] for circle_id in line])
+
+    # Such a continuation can also admit people. But a new key in place of somebody who stayed would
+    # give one person two shares.
+    known_keys = {key for circle in succession for key in circle.ever_members}
+    newcomers = {
+        member
+        for circle in circles
+        for member in circle.remaining()
+        if member not in known_keys and present.isdisjoint(circle.earlier_keys(member))
+    }
+    return present | newcomers
+
+
+def _succession(circles: Sequence[Circle], member: FeedId | None) -> list[Circle]:
+    """Return the original and the continuations that hold for a member, or with None for everybody.
+
+    For a member, one that the steward has followed holds too. The steward could make its removals
+    and replacements in the old circle as well.
+    """
     succession = [circles[0]]
-    while successor := succession[-1].continuation(circles, None):
+    while True:
+        latest = succession[-1]
+        successor = latest.continuation(circles, member)
+        if successor is None and member is not None:
+            successor = latest.continuation(circles, latest.steward)
+        if successor is None:
+            return succession
         succession.append(successor)
 
+
+def _remaining_after(succession: Sequence[Circle]) -> set[FeedId]:
+    """Return who has not left a line of circles, each of which continues the one before."""
     present: set[FeedId] = set()
     for index, circle in enumerate(succession):
         # Whoever has yet to follow a continuation is still a member, until it says otherwise. So
@@ -122,6 +163,4 @@ def _present(circles: Sequence[Circle]) -> set[FeedId]:
             if circle.has_joined(member)
             or not any(old.notice_of(member) for old in succession[:index])
         )
-    # Some people may have followed a deputy who was dismissed meanwhile, and admitted others there.
-    known_keys = {key for circle in succession for key in circle.ever_members}
-    return present.union(*({*circle.remaining()} - known_keys for circle in circles))
+    return present

@@ -56,14 +56,27 @@ def envelope(peer: Peer, now_ms: float) -> content.Envelope:
 def draft_version(peer: Peer, book: Book, name: BillName, terms: Terms, now_ms: float) -> Version:
     """Return the owner's next version of a bill, or its first."""
     bill = book.ledger.bills.get(name)
-    number = bill.current.number if bill else 0
-    # Somebody else could have used up all numbers with one huge version. The payer's first version
-    # outranks theirs with any number, so it need not follow on from it.
-    if bill and bill.payer == peer.id and not bill.is_by_payer:
-        number = min(number, len(bill.versions))
+    number = _number_to_exceed(book, bill, terms) if bill else 0
     if number + 1 >= content.NUMBER_LIMIT:
         raise ApiError("limit", N_("This bill cannot be changed any more. You can object to it."))
     return Version(**envelope(peer, now_ms), name=name, number=number + 1, terms=terms)
+
+
+def _number_to_exceed(book: Book, bill: Bill, terms: Terms) -> int:
+    """Return the number that the owner's version with some terms must exceed in order to count."""
+    highest = max(version.number for version in bill.versions)
+    stays_payer = bill.payer == book.owner and terms.paid_by == bill.terms.paid_by
+    if not stays_payer:
+        return highest
+    # Somebody else could have used up all numbers with one huge version. The payer's versions
+    # outrank theirs, and so need not follow on from it.
+    own_highest = bill.highest_number_by(book.owner, book.roster)
+    if bill.is_by_payer:
+        return max(own_highest, bill.current.number)
+    # A later payer has the last word only above the version that names them.
+    if terms.paid_by:
+        return highest
+    return max(own_highest, min(highest, len(bill.versions)))
 
 
 def refusal_to_write(peer: Peer, book: Book) -> ApiError | None:
@@ -104,9 +117,10 @@ def is_too_large(peer: Peer, book: Book, draft: Message) -> bool:
     return not fits(peer, _content_of(book, draft))
 
 
-async def check_member(peer: Peer, book: Book) -> None:
-    """Raise ApiError unless the owner can change a book."""
+async def check_member(peer: Peer, book: Book, *, hint: str = "") -> None:
+    """Raise ApiError unless the owner can change a book. ``hint`` says what to do instead."""
     if refusal := await asyncio.to_thread(refusal_to_write, peer, book):
+        refusal.hint = hint
         raise refusal
 
 
@@ -176,6 +190,7 @@ def _hint_about_leavers(book: Book, draft: Version) -> str:
     if draft.terms.kind != "bill" or draft.name not in book.ledger.bills:
         return ""
     # Other shares do not help if the draft deletes the bill, or if its payer has left.
-    if draft.terms.value and book.ledger.bills[draft.name].payer in book.roster.present:
+    payers = {book.ledger.bills[draft.name].payer, book.roster.person_by_tag[draft.payer]}
+    if draft.terms.value and payers <= book.roster.present:
         return N_("Split it by amounts, and leave their share as it is.")
     return N_("You can object to your share.")

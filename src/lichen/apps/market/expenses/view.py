@@ -29,13 +29,14 @@ _SCHEMA = """
 CREATE TABLE market_expenses(
     key TEXT NOT NULL UNIQUE, group_id TEXT NOT NULL, circle TEXT NOT NULL,
     is_silenced INTEGER NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
-    claimed_ms REAL NOT NULL, received_ms REAL NOT NULL, content TEXT NOT NULL) STRICT;
+    claimed_ms REAL NOT NULL, received_ms REAL NOT NULL, received_no INTEGER NOT NULL,
+    content TEXT NOT NULL) STRICT;
 CREATE INDEX market_expenses_by_circle ON market_expenses(group_id, circle, is_silenced, key);
 CREATE TABLE market_expense_circles(
     group_id TEXT NOT NULL, circle TEXT NOT NULL,
     PRIMARY KEY (group_id, circle)) STRICT, WITHOUT ROWID;
 """
-_ADD = "INSERT OR REPLACE INTO market_expenses VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+_ADD = "INSERT OR REPLACE INTO market_expenses VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 _ADD_CIRCLE = "INSERT OR IGNORE INTO market_expense_circles VALUES (?, ?)"
 
 
@@ -44,7 +45,7 @@ class ExpensesView:
 
     name = "market_expenses"
     title = N_("Expenses")
-    version = 1
+    version = 2
     types = frozenset({BILL, OBJECTION})
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Silenced messages do not count, but Activity needs them to say whose balance has changed."""
@@ -73,7 +74,13 @@ class ExpensesView:
             if row.is_silenced:
                 checked.pop("note", None)
             identity = row.key, row.group, str(content["circle"]), row.is_silenced
-            origin = row.author, row.sequence, float(row.timestamp), row.received_ms
+            origin = (
+                row.author,
+                row.sequence,
+                float(row.timestamp),
+                row.received_ms,
+                row.received_no,
+            )
             db.execute(_ADD, (*identity, *origin, orjson.dumps(checked).decode()))
             db.execute(_ADD_CIRCLE, (row.group, str(content["circle"])))
 

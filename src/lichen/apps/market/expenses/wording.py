@@ -20,8 +20,14 @@ from lichen.words import N_, Phrase
 UNNAMED = N_("Bill")
 """What a bill without a note is called."""
 ONLY_MEMBERS = N_("Only members of the circle can change its expenses.")
+HAS_LEFT = N_("You have left the circle. Ask a member to enter what you have paid.")
+"""For a leaver, who can still settle up, edit and object, but enter no new bill."""
+CANNOT_PAY = N_("You can no longer enter a payment here, so ask the other person to.")
+"""For somebody who has a balance, but cannot change the expenses."""
 NO_KEY = N_("The circle has a new key, which you do not have, so you see no new bills.")
 """For a user who lacks the newest key of the circle's encrypted group."""
+OUT_OF_CHAT = N_("You are no longer in the circle's chat, so these amounts may be out of date.")
+"""For a user who has left or was removed for good, and whom new bills may not reach."""
 
 
 def money(value: Decimal, unit: str) -> Phrase:
@@ -69,9 +75,11 @@ def caption(content: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) ->
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
     """Return the warning about a *gap*, a reason why members may not have the same bills.
 
-    Either the user lacks the group's key, or the person called ``name`` blocks the one called
-    ``other``.
+    The user lacks the group's key or is no longer in the group, or the person called ``name``
+    blocks the one called ``other``.
     """
+    if gap.kind == "left":
+        return OUT_OF_CHAT
     if gap.kind == "key":
         return NO_KEY
     return N_(

@@ -78,7 +78,7 @@ def _distinct_names(book: Book, names: Mapping[FeedId, str]) -> dict[FeedId, str
     """Return the names of a book's people. Namesakes get a short id, so sums by name are right."""
     # A person may have had several keys. ``person_by_key`` maps each to the one that stands for
     # them.
-    own_names = {person: names[person] for person in book.roster.person_by_key.values()}
+    own_names = {person: names[person] or person for person in book.roster.person_by_key.values()}
     bearers = Counter(name.casefold() for name in own_names.values())
     return {
         person: marked_name(name, "", person) if bearers[name.casefold()] > 1 else name

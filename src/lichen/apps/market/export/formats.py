@@ -63,7 +63,7 @@ class Records(Struct, frozen=True):
     books: Sequence[Book]
     """The expenses of private circles."""
     member_names: Mapping[FeedId, str]
-    """What the people in ``books`` are called in their circles, or else their ids."""
+    """What the people in ``books`` are called in their circles, or empty strings."""
 
     def name(self, feed: FeedId) -> str:
         """Return a person's public name, or their id."""
@@ -95,7 +95,7 @@ async def read_records(
     # ``unpictured`` keeps the peer from fetching anybody's picture for an export.
     faces = await peer.faces(people, unpictured=people)
     names = {feed: face.public_name or "" for feed, face in faces.items()}
-    member_names = {feed: _name_in_circles(faces[feed]) or feed for feed in members}
+    member_names = {feed: _name_in_circles(faces[feed]) or "" for feed in members}
     circles = {book.id: book.home.name for book in books}
     circles |= await asyncio.to_thread(_circle_names, peer, exported_accounts)
     return Records(

@@ -124,7 +124,8 @@ class _Graph:
         for circle_id, name in sorted(self._records.circles.items()):
             yield _node("Organization", to_uri(circle_id), name=name, note="A private circle")
         for feed in sorted(self._people):
-            yield _node("Person", to_uri(feed), name=self._records.names.get(feed))
+            name = self._records.names.get(feed) or self._records.member_names.get(feed, "")
+            yield _node("Person", to_uri(feed), name=name)
         for code in sorted(self._units):
             unit = UNITS.get(code)
             label, om2 = (unit.label, unit.om2 and _OM2 + unit.om2) if unit else (code, "")

@@ -51,7 +51,11 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     people = [
         details.payer,
         *filter(None, [details.payee]),
-        *(person for version in history for person in (version.author, *version.shares)),
+        *(
+            person
+            for version in history
+            for person in (version.author, version.payer, *version.shares)
+        ),
         *(
             person
             for objection in details.objections

@@ -4,10 +4,10 @@ from functools import cache
 
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.terms import usual_currency
-from lichen.sdk import Words
+from lichen.sdk import Words, local_zone
 
 FALLBACK = "EUR"
-"""The local currency if the reader's locale names no region, or one without a currency."""
+"""The local currency if neither the reader's time zone nor their locale gives one."""
 
 
 def currency_choices(book: Book, words: Words, preferred: str = "") -> list[str]:
@@ -18,10 +18,20 @@ def currency_choices(book: Book, words: Words, preferred: str = "") -> list[str]
     The currencies of all other regions follow alphabetically.
     """
     by_region = _currencies_by_region()
-    # A locale such as ``de_CH`` has its region after the underscore.
-    local = by_region.get(words.locale.partition("_")[2], FALLBACK)
+    # The time zone says where somebody is, and the language may only say where they come from. A
+    # locale such as ``de_CH`` has its region after the underscore.
+    regions = _region_of(local_zone().name), words.locale.partition("_")[2]
+    local = next((by_region[region] for region in regions if region in by_region), FALLBACK)
     likely = [preferred, usual_currency(book), *book.ledger.units, local]
     return [*dict.fromkeys([*filter(None, likely), *sorted(by_region.values())])]
+
+
+def _region_of(zone_name: str) -> str:
+    """Return the code of a time zone's country; empty if the zone is not known."""
+    from babel.core import get_global  # noqa: PLC0415 (slow to import)
+
+    canonical_name = get_global("zone_aliases").get(zone_name, zone_name)
+    return str(get_global("zone_territories").get(canonical_name, ""))
 
 
 @cache

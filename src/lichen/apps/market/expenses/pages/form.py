@@ -14,7 +14,6 @@ Each person has three fields, whose names end in their *segment*, the form of an
 """
 
 import asyncio
-import re
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import TypedDict
@@ -27,6 +26,7 @@ from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, derived_id
 from lichen.apps.market.expenses.pages.currencies import currency_choices
 from lichen.apps.market.expenses.pages.layout import names_sorted, number_in, render
+from lichen.apps.market.expenses.weights import UNREADABLE, whole_weights
 from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.apps.market.units import decimal_places
 from lichen.sdk import ApiError, FeedId
@@ -34,7 +34,6 @@ from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_of, message_at,
 from lichen.words import N_
 from lichen.words.dates import moment_at
 
-_WEIGHT = re.compile(r"\d{1,9}(?:[.,]\d{1,2})?")
 _NOT_OF_THE_BILL = ("again", "form-note")
 """The fields that may differ when the same bill is sent a second time, and so are not in its id.
 
@@ -66,7 +65,7 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     if error is None:
         await signing.check_member(visit.peer, book)
         if visit.peer.id not in book.roster.present:
-            raise ApiError("refused", wording.ONLY_MEMBERS)
+            raise ApiError("refused", wording.HAS_LEFT)
     fields = {"date": moment_at(visit.now).date().isoformat(), "split": "equally"}
     for segment in map(segment_of, book.roster.present):
         fields |= {f"to-{segment}": "yes", f"weight-{segment}": "1"}
@@ -133,7 +132,6 @@ async def save_edit(visit: Visit) -> Answer:
         bill = await actions.edit(visit.peer, request, visit.now * 1000)
     except ApiError as error:
         return await show_edit(visit, error)
-    # If the payer was changed, the result is another bill than the one in the request's path.
     return Moved(expense_path(str(bill.key)))
 
 
@@ -216,7 +214,10 @@ def _read_shares(form: Mapping[str, str]) -> _Shares:
     """Return the shares from the fields that ``split`` selects. Raises FieldError without any."""
     shares: _Shares
     if form.get("split") == "shares":
-        shares = {"weights": _read_weights(_by_person(form, "weight-"))}
+        weights = whole_weights(_by_person(form, "weight-"))
+        if weights is None:
+            raise terms.FieldError("shares", UNREADABLE)
+        shares = {"weights": weights}
     elif form.get("split") == "amounts":
         shares = {"amounts": _by_person(form, "amount-")}
     else:
@@ -225,20 +226,6 @@ def _read_shares(form: Mapping[str, str]) -> _Shares:
     if not any(shares.values()):
         raise terms.FieldError("shares", N_("Choose who shares this bill."))
     return shares
-
-
-def _read_weights(typed: Mapping[FeedId, str]) -> dict[FeedId, int]:
-    """Return whole weights in the proportion of numbers such as 2, or 0.5 for a child."""
-    if not all(map(_WEIGHT.fullmatch, typed.values())):
-        raise terms.FieldError("shares", N_("Write each number of shares like 1 or 2."))
-    numbers = {person: Decimal(text.replace(",", ".")) for person, text in typed.items()}
-    # A bill has only whole weights. ``_WEIGHT`` allows two decimal places, so 100 always works.
-    factor = next(
-        candidate
-        for candidate in (1, 2, 4, 10, 100)
-        if all(number * candidate % 1 == 0 for number in numbers.values())
-    )
-    return {person: int(number * factor) for person, number in numbers.items()}
 
 
 def _by_person(form: Mapping[str, str], prefix: str) -> dict[FeedId, str]:

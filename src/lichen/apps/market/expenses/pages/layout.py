@@ -139,14 +139,15 @@ def may_delete(peer: Peer, book: Book, bill: Bill, now_ms: float) -> bool:
 def version_of(peer: Peer, book: Book) -> str:
     """Return a digest that changes with what a book's pages show, except names and blocks.
 
-    It covers the messages, the members, and whether the owner lacks the group's newest key.
+    It covers the messages, the members, and whether the owner has the group and its newest key.
     """
     # Edits and deletions are further messages, so the count covers them.
     message_count = sum(map(len, book.ledger.messages.values()))
     roster = book.roster
     people = sorted(roster.present), sorted(roster.updated), sorted(roster.person_by_key.items())
     lacks_key = peer.groups.keys.status(book.home.readers).lacks_key
-    return digest_of((message_count, people, book.home.id, lacks_key))
+    is_open = peer.circles.is_open(book.home)
+    return digest_of((message_count, people, book.home.id, lacks_key, is_open))
 
 
 async def watch_version(visit: Visit) -> JsonValue:

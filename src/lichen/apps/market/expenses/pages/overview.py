@@ -3,19 +3,16 @@
 The module also lists the pages of expenses that a phone keeps for offline use.
 
 The *owner* is this peer's user, and a *book* is a circle's bills and members. The *plan* is the
-payments that make everybody even, for each currency by itself. A *leaver*, who has left the circle,
-settles with the people they dealt with. So the owner may both pay and get in one currency, even at
-a balance of zero, which is why headlines show the plan and not the balance.
+payments that make everybody even, for each currency by itself.
 """
 
 import asyncio
-from collections.abc import Sequence
 from decimal import Decimal
 
 from msgspec.structs import replace
 
 from lichen.apps.market.expenses import books, queries
-from lichen.apps.market.expenses.api import BillSummary, Payment
+from lichen.apps.market.expenses.api import BillSummary
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.cards import is_reduced_for
 from lichen.apps.market.expenses.pages.layout import number_in, render
@@ -26,7 +23,7 @@ from lichen.sdk.web import Answer, Visit, message_at
 
 PAGE_BILLS = 30
 NAMED_MAX = 3
-"""How many awaited people, or opposite payments, a page names. ``parts.html`` has the 3 too."""
+"""How many awaited people a page names. ``parts.html`` has the 3 too."""
 KEPT_BOOKS_MAX = 10
 """The most circles whose pages a phone keeps for offline use."""
 
@@ -38,11 +35,9 @@ class Headline(Hidden, frozen=True, kw_only=True):
     is_paying: bool
     """The owner pays ``amount``. Otherwise they get it."""
     amount: Decimal
-    """The sum of the owner's payments in that direction."""
+    """The sum of those payments, which all go in one direction."""
     person: FeedId | None
     """The other party of those payments; None if there are several."""
-    opposite: Sequence[Payment]
-    """The payments in the other direction, which a leaver can cause."""
 
 
 async def show(visit: Visit) -> Answer:
@@ -66,12 +61,10 @@ async def show(visit: Visit) -> Answer:
         # until the ``awaited`` people update Lichen.
         gaps = queries.gaps_of(peer, book)
         awaited = book.ledger.awaited
-        opposite = [payment for headline in headlines for payment in headline.opposite]
         # Everybody whom the template names, so that ``render`` loads their names and pictures.
         people = [
             *(person for bill in bills for person in (bill.payer, bill.payee)),
             *(headline.person for headline in headlines),
-            *(person for payment in opposite for person in (payment.payer, payment.payee)),
             *(person for gap in gaps for person in (gap.person, gap.other)),
             *awaited[:NAMED_MAX],
         ]
@@ -119,21 +112,14 @@ def headlines_of(book: Book) -> list[Headline]:
         payments = queries.proposed_payments(book, unit, book.owner)
         if not payments:
             continue
-        # What the owner has to settle with members matters more than a leaver's debt, so the first
-        # such payment decides the headline's direction.
-        with_members = (
-            payment for payment in payments if {payment.payer, payment.payee} <= book.roster.present
-        )
-        is_paying = next(with_members, payments[0]).payer == book.owner
-        main = [payment for payment in payments if (payment.payer == book.owner) == is_paying]
-        partner = main[0].payee if is_paying else main[0].payer
+        is_paying = payments[0].payer == book.owner
+        partner = payments[0].payee if is_paying else payments[0].payer
         headlines.append(
             Headline(
                 unit=unit,
                 is_paying=is_paying,
-                amount=sum((payment.amount for payment in main), Decimal(0)),
-                person=partner if len(main) == 1 else None,
-                opposite=[payment for payment in payments if payment not in main][:NAMED_MAX],
+                amount=sum((payment.amount for payment in payments), Decimal(0)),
+                person=partner if len(payments) == 1 else None,
             )
         )
     return headlines
