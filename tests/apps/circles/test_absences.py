@@ -109,3 +109,18 @@ def test_no_extension_is_offered_once_all_dates_have_passed(
         printed = ana.run("poll", "show", key)
         assert ("--until" in printed.stderr) == is_offered
         assert printed.stdout.count("are missing from: Ben") == 1
+
+
+def test_nobody_waits_for_somebody_who_left_after_the_deadline(
+    trio: list[RunningPeer], skip_days: Callable[[float], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    monkeypatch.setattr(replication.Replication, "cut_off", lambda *_: {ana.id, ben.id, cy.id})
+    key = ask(ben, circle, "date", *DATES, until="1d")
+    # The steward's computer is away, so the minutes go on listing Cy.
+    with ana.offline():
+        skip_days(3)
+        cy.call(api.Leave(circle))
+        until(lambda: "0 of 2" in text_of(ben.get(poll_path(key))))
+        assert "are missing from: you, Ana." in text_of(ben.get("/"))

@@ -180,3 +180,33 @@ def test_recording_a_leave_repeats_no_news_and_a_newcomer_gets_none() -> None:
         ana.call(api.Admit(circle, everybody=True))
         network.settle()
         assert f"asked {rota}" not in {entry.id for entry in news.items(nora, nora.now_ms)}
+
+
+def test_an_unanswered_private_chat_stays_in_chats_unless_its_writer_is_removed(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    group = ana.call(api.GetCircle(circle)).group
+    ben.call("private.write", {"people": [ana.id], "text": "My new address"})
+    cy.call("private.write", {"people": [ana.id], "text": "Rude words"})
+    ben.call(api.Leave(circle))
+    ben.call("groups.leave", {"group": group})
+    assert ana.run("circle", "remove", circle, cy.id, "--for-good", "--yes").returncode == 0
+    for former in ben, cy:
+        ana.publish({"type": "contact", "contact": former.id, "following": False})
+    until(lambda: ana._service.peer_for("").known() == {ana.id})
+    chats = text_of(ana.get("/private"))
+    assert "My new address" in chats
+    assert "Rude words" not in chats
+    rows = ana.call("activity.requests")["rows"]
+    assert [row["author"] for row in rows if "private" in row["counts"]] == [cy.id]
+
+
+@pytest.mark.usefixtures("unrecorded")
+def test_an_unrecorded_leave_is_not_blamed_on_questions(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    cy.call(api.Leave(circle))
+    until(lambda: ana.call(api.GetCircle(circle)).leavers)
+    shown = ana.run("circle", "show", circle).stdout
+    assert "No longer in the circle" in shown
+    assert "overdue" not in shown

@@ -264,3 +264,38 @@ def test_a_new_key_can_keep_its_promise_in_a_met_pledge(trio: Trio) -> None:
     assert len(new.call(api.KeepAnswers(circle)).messages) == 1
     assert notes(ana, key) == set()
     assert new.call(api.KeepAnswers(circle)).messages == []
+
+
+def test_whoever_closes_without_a_tap_is_told_the_result(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    pledge = ask(ana, circle, "pledge", "2")
+    for peer in ben, cy:
+        answer(peer, pledge, 0)
+    assert verdict(ana, pledge)[0] == "met"
+    assert "The pledge that you asked for is met" in text_of(ana.get("/activity"))
+    assert "if it reaches 2 people · takes part" in text_of(ana.get(poll_path(pledge)))
+
+    by_hand, by_itself = (ask(ana, circle, "proposal", until="1d") for _ in range(2))
+    ana.call(api.ClosePoll(by_hand, anyway=True))
+    assert "A question has a result" not in text_of(ana.get("/activity"))
+    skip_days(3)
+    verdict(ana, by_itself)
+    assert text_of(ana.get("/activity")).count("A question has a result") == 1
+
+
+def test_a_met_pledge_stays_in_sight_until_the_own_part_is_done(
+    trio: Trio, skip_days: Skip
+) -> None:
+    ana, ben, _ = trio
+    circle = found_circle(ana, ben)
+    key = ask(ana, circle, "pledge", "1", title="Mower")
+    answer(ben, key, 0)
+    assert verdict(ben, key)[0] == "met"
+    skip_days(62)
+    assert "You have promised to act" in text_of(ben.get(circle_path(circle)))
+    assert MET in text_of(ben.get("/activity"))
+    assert "Mower" not in text_of(ana.get(circle_path(circle)))
+    answer(ben, key, done=True)
+    for path in circle_path(circle), "/activity":
+        assert "Mower" not in text_of(ben.get(path))

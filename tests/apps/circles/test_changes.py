@@ -176,7 +176,7 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
         cy.call(api.ChangePoll(new.id, drop_dates=[1]))
     page = text_of(cy.get(f"{poll_path(new.id)}/change"))
     assert "Take it over" in page
-    assert "can overbook" in page
+    assert "0.3.0" not in page, "a page cannot tell whether anybody has that release"
     cy.post(poll_path(new.id), {"act": "take-over"})
     cy.call(api.ChangePoll(new.id, drop_dates=[1]))
     assert [option.total for option in poll(ben, old).options] == [1, 0]

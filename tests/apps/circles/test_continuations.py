@@ -233,3 +233,39 @@ def test_a_private_block_keeps_nobody_from_following(trio: Trio) -> None:
     for blocker, other in (ben, cy), (cy, ben):
         blocker.call("moderation.block", {"id": other.id, "private": True})
     assert cy.id in circle(ana, continued(ana, ben, old)).members
+
+
+def test_a_newcomer_is_not_sent_to_join_the_old_circle(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben)
+    pledge = ask(ben, old, "pledge", "2")
+    assert "circle join" in cy.run("poll", "show", pledge).stderr
+    new = continued(ana, ben, old)
+    cy.call(api.Join(new))
+    ben.call(api.Admit(new, everybody=True))
+    until(lambda: circle(cy, new).role == "member")
+    assert poll(cy, pledge).cannot_answer == "not-a-member"
+    assert "circle join" not in cy.run("poll", "show", pledge).stderr
+    assert "to join" not in text_of(cy.get(poll_path(pledge)))
+
+
+def test_who_stayed_behind_is_led_to_a_former_deputys_circle(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy, is_private=True)
+    proposal = ask(ana, old, "proposal")
+    ana.call(api.NameDeputy(old, ben.id))
+    with ana.offline():
+        new = ben.call(api.Continue(old)).id
+        repetition = again(cy, proposal)
+        until(lambda: circle(cy, new).role == "member")
+        ana.call(api.NameDeputy(old, None))
+        ana.call(api.HandOver(old, cy.id))
+    until(lambda: [move.moved for move in circle(ana, old).moves] == [2])
+    assert not circle(ana, old).is_continued
+    assert f"circle show {new[:9]}" in ana.run("circle", "show", old).stderr
+    assert ana.run("poll", "list").stdout.count("(old circle)") == 1
+    assert not poll(ana, repetition).is_in_old_circle
+    # The old copy still counts among those who have stayed.
+    assert "asked this again" in ana.run("poll", "answer", proposal, "agree").stderr
+    assert "asked this again" in text_of(ana.get(poll_path(proposal)))
+    assert "former-deputy" not in notes(cy, proposal)

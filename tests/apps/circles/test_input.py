@@ -143,6 +143,7 @@ def test_a_date_poll_ends_before_its_first_date() -> None:
         (["choice", "Red"], {}, "2 to 30"),
         (["choice", "Red", " red"], {}, "the same"),
         (["date", "today 9:00"], {}, "has passed"),
+        (["date", "today 9:00-23:30"], {}, "has already begun"),
         (["date", "2032-03-28 02:30"], {}, "clocks skip"),
         (["sign-up", "Sat: 0"], {}, "number of people"),
         (["vote"], {}, "Choose one of"),

@@ -134,7 +134,7 @@ def test_a_private_form_asks_nothing(scene: Scene) -> None:
 def test_a_command_publishes_and_warns(scene: Scene) -> None:
     ended = scene.ben.run("post", f"cli @{NAME} and @Zoe")
     assert f"@{NAME} is a name from a private circle" in ended.stderr
-    assert "You know nobody called @Zoe:" in ended.stderr
+    assert "Not recognised as a mention: @Zoe." in ended.stderr
     assert f"cli @{NAME}" in signed_by(scene.ben)
 
 
@@ -254,3 +254,15 @@ def test_commands_keep_the_names_for_somebody_who_was_removed() -> None:
             output = maria.run(*args).stdout
             assert "Ben Okafor" in output, args
         assert re.search("Ben Okafor.* removed you for good", output)
+
+
+def test_search_finds_a_member_with_a_public_name_by_their_name_in_the_circle(scene: Scene) -> None:
+    assert scene.ben._service.public_network.is_on()
+    assert f"/people/{segment_of(scene.maria.id)}" in scene.ben.get("/search?q=Lopez").text
+    assert scene.maria.id not in scene.ben.get("/search.json?q=Lopez").text
+
+
+def test_a_member_who_is_not_in_the_conversation_is_mentioned_by_that_name(scene: Scene) -> None:
+    note = {"people": [scene.ben.id], "text": f"Ask @{NAME}", "dryRun": True}
+    sent = scene.ben.call("private.write", note)
+    assert sent["content"]["text"] == f"Ask [@{NAME}]({scene.maria.id})"

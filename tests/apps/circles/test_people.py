@@ -13,9 +13,11 @@ from lichen.api.requests.blobs import AttachFile
 from lichen.apps.circles import api, app
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.gatherings import api as gatherings
+from lichen.apps.market.deals.api import AcceptOffer, TakeStep
+from lichen.apps.market.offers.api import AddOffer
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed
-from lichen.sdk import JsonValue, MsgId
+from lichen.sdk import ApiError, JsonValue, MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
@@ -82,6 +84,25 @@ def test_a_namesake_is_told_apart_while_the_other_is_not_on_the_page(scene: Scen
         key = ask(scene.ana, scene.street, kind, option)
         answer(scene.maria, key, 0)
         assert f"Maria {label}" in text_of(scene.ana.get(f"/questions/{segment_of(key)}"))
+
+
+def test_a_mention_says_which_namesake_is_meant(scene: Scene) -> None:
+    ana, _maria, other, street, _choir = scene
+    write(ana, street, type="post", text=f"[@Maria]({other.id}), ask [@Ana]({ana.id}) for it")
+    chat = re.findall(r'href="(/groups/[\w-]+)', ana.get(circle_path(street)).text)[0]
+    assert re.search(r"@Maria \(No\. 3\) ?, ask @Ana for it", text_of(ana.get(chat)))
+
+
+def test_a_sentence_about_a_loan_labels_the_house_number(scene: Scene) -> None:
+    ana, _maria, other, street, _choir = scene
+    ladder = ana.call(AddOffer(title="Ladder", way="lend", circle=street)).id
+    loan = other.call(AcceptOffer(ladder)).id
+    ana.call(TakeStep(loan, "agree"))
+    with pytest.raises(ApiError) as refusal:
+        ana.call(api.RemoveForGood(street, [other.id]))
+    assert "Maria (No. 3) still has to return" in f"{refusal.value.message} {refusal.value.hint}"
+    for party in other, ana:
+        party.call(TakeStep(loan, "finish"))
 
 
 def test_a_namesake_who_could_be_invited_is_told_apart(scene: Scene) -> None:

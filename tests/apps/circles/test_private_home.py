@@ -4,6 +4,7 @@ import re
 
 from circle_scenes import ask, found_circle, text_of
 
+from lichen.apps.circles.pages import WATCHES
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
@@ -71,3 +72,16 @@ def test_home_is_the_circle_that_was_opened_last() -> None:
         ben.post(SWITCH, {"on": "yes"})
         assert "Write" in tabs_of(ben)
         assert ">Save<" not in ben.get(f"/people/{segment_of(ana.id)}/edit").text
+
+
+def test_home_follows_chat_messages_only_if_it_counts_those_of_other_circles() -> None:
+    def ignores_chat(peer: RunningPeer) -> bool:
+        (name,) = re.findall(r'id="circle" data-watch="([^?]+)', peer.get("/").text)
+        return next(watch.ignores_chat for watch in WATCHES if watch.name == name)
+
+    with peers(1) as (ana,):
+        found_circle(ana, is_private=True)
+        ana.post(SWITCH, {"on": "no"})
+        assert ignores_chat(ana)
+        ana.call("circles.create", {"name": "Choir", "private": True})
+        assert not ignores_chat(ana)

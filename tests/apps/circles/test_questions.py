@@ -35,7 +35,7 @@ def test_a_late_objection_is_shown_and_changes_nothing(trio: Trio) -> None:
         assert (poll(peer, key).state, verdict(peer, key)) == ("checked", ("passed", ()))
         assert notes(peer, key) == {"early", "would-change"}
     page = text_of(ana.get(f"/questions/{segment_of(key)}"))
-    assert "Cy: Veto not counted Too loud" in page
+    assert "Cy: Veto · not counted Too loud" in page
     with refused("closed"):
         answer(ben, key, "agree")
 

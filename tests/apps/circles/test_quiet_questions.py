@@ -241,3 +241,41 @@ def test_any_other_goal_is_told_what_is_wanted(more: dict[str, Any], reason: str
     with pytest.raises(ApiError) as caught:
         parse_new_poll(api.Ask("pledge", "Roof", zone="Berlin", **more), NOW_MS)
     assert reason in f"{caught.value.message} {caught.value.hint}"
+
+
+def test_a_date_poll_keeps_its_row_only_for_a_while_after_a_tap(
+    skip_days: Callable[[float], None],
+) -> None:
+    with peers(1) as (ana,):
+        circle = found_circle(ana, is_private=True)
+        answer(ana, ask(ana, circle, "date", "2071-01-01", "2071-01-02", title="Picnic"), 0)
+        assert buttons_on(ana, circle_path(circle)) == {"Picnic": 2}
+        skip_days(16 / (24 * 60))
+        assert "Waiting for you" not in text_of(ana.get(circle_path(circle)))
+
+
+def test_a_row_says_that_it_lacks_slots_and_that_one_is_taken() -> None:
+    with peers(1) as (ana,):
+        circle = found_circle(ana, is_private=True)
+        key = ask(ana, circle, "sign-up", "Cake", "Salad", "Chairs", "Beer")
+        assert "Free slots: 4 Cake Salad Chairs" in text_of(ana.get(circle_path(circle)))
+        answer(ana, key, 0)
+        assert "You have signed up" in text_of(ana.get(circle_path(circle)))
+
+
+@pytest.mark.parametrize(
+    ("typed", "options"),
+    [
+        ("red, green, blue", ["red", "green", "blue"]),
+        ("1. red\n\n2) green", ["red", "green"]),
+        ("Red, white and blue\nGreen", ["Red, white and blue", "Green"]),
+        ("1. Mai\n2. Mai", ["1. Mai", "2. Mai"]),
+        ("2. floor\n3. Stock", ["2. floor", "3. Stock"]),
+    ],
+)
+def test_the_form_of_a_choice_reads_a_list(typed: str, options: list[str]) -> None:
+    with peers(1) as (ana,):
+        form = {"act": "ask", "kind": "choice", "title": "Which?", "options": typed}
+        ana.post("/questions/new", {**form, "circle": found_circle(ana)})
+        (asked,) = ana.call(api.ListPolls("open"))
+        assert [option.label for option in asked.options] == options

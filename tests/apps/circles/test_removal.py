@@ -182,7 +182,13 @@ def test_everybody_is_told_and_nothing_expects_the_removed(trio: Peers) -> None:
     (picnic,) = cy.call(gatherings.List())
     cy.call(gatherings.Attend(picnic.id))
     ana.call(api.RemoveForGood(key, [cy.id]))
-    assert "Ana removed somebody for good" in text_of(ben.get("/activity?kind=update"))
+    activity = text_of(ben.get("/activity?kind=update"))
+    assert "Ana removed somebody for good" in activity
+    assert "Mill Lane: Cy" in activity
+    [group] = cy.call("groups.list")
+    chat = text_of(cy.get(f"/groups/{segment_of(group['root'])}"))
+    assert "At least 2 people can read this" in chat
+    assert "You keep the earlier messages" in chat
     assert "Ana removed you for good" in text_of(cy.get("/activity?kind=update"))
     assert "could join" not in text_of(cy.get("/circles"))
     page = text_of(cy.get(poll_path(slots)))

@@ -143,6 +143,8 @@ class MemoryGroups:
     def __init__(self, peer: MemoryPeer) -> None:
         self._peer = peer
         self.keys = FirstKeys()
+        self.memberships = SimpleNamespace(is_left=lambda _group, _feed: False)
+        """In a history, people leave circles, but never their groups."""
         self._joined: dict[str, GroupInfo] = {}
         self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
 
@@ -249,6 +251,7 @@ class MemoryPeer:
         self._needs: tuple[object, Needs] = None, Needs()
         self.groups = MemoryGroups(self)
         self.log = SimpleNamespace(
+            last_no=0,  # read only to see whether the index is behind, which it never is here
             received=self.held.__getitem__,
             run=self._stored,
             is_forked=lambda _: False,
@@ -280,6 +283,10 @@ class MemoryPeer:
         self.circles = Circles(context, self.groups, minutes)
         self._feeds = CircleFeeds(context, self.circles, minutes, self.groups, self.private)
         self.restart()
+
+    def sign_permit(self, _circle: MsgId, _after: MsgId, _newcomer: FeedId) -> str:
+        """Return no signature, since nobody meets by beeps here."""
+        return ""
 
     # For the history
 

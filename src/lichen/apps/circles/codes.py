@@ -68,6 +68,7 @@ PollNote = Literal[
     "corrected",
     "decided-again",
     "early",
+    "former-deputy",
     "left-out",
     "members-changed",
     "new-dates",

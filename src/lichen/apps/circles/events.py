@@ -30,6 +30,8 @@ class News(NamedTuple):
     """What the owner reads. It has no private or untrusted text, such as a title."""
     at_ms: float
     """When it becomes news, as a Unix time. For a reminder that can be in the future."""
+    is_owed: bool = False
+    """The owner has yet to do what the event asks of them, so it is listed however old it is."""
 
 
 def since(what: str, cause: Statement, sentence: Phrase) -> News:

@@ -644,8 +644,10 @@ def _freehand_date(text: str, zone: Zone, now_ms: float, refusal: ApiError) -> S
 
 
 def check_coming(text: str, span: Span, zone: Zone, now_ms: float) -> None:
-    """Raise ApiError if a typed date has passed, or is too far away."""
+    """Raise ApiError if a typed date has begun, or is too far away."""
     if not _is_to_come(span, zone, now_ms):
+        if span.end_ms and now_ms < span.end_ms:
+            raise ApiError("usage", N_("“{text}” has already begun.", text=text))
         raise ApiError("usage", N_("“{text}” has passed.", text=text))
     if span.start_ms >= now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))

@@ -64,7 +64,7 @@ class _Row(Hidden, frozen=True):
 
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
-    """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
+    """Return the news of the last 30 days, what is owed, and the reminders to come. Thread-safe."""
     joined = peer.circles.joined()
     # An undone continuation no longer holds, so its only news is that it was undone.
     circles = [circle for circle in joined if not stewardship.is_undone(peer, circle)]
@@ -92,7 +92,8 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     return requests + [
         _item(row)
         for row in rows
-        if now_ms - STALE_MS < row.news.at_ms and row.news.cause.author not in left_out_authors
+        if row.news.is_owed or now_ms - STALE_MS < row.news.at_ms
+        if row.news.cause.author not in left_out_authors
     ]
 
 
@@ -149,7 +150,8 @@ def _poster_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
 def _removal_rows(peer: Peer) -> Iterator[_Row]:
     # Former circles too, since it may be the owner who was removed.
     for circle in stewardship.own_circles_and_continuations(peer):
-        yield from (_circle_row(circle, news, "/minutes") for news in removal_news(peer, circle))
+        for news, text in removal_news(peer, circle):
+            yield _Row(news, text, f"{circle_path(circle.id)}/minutes")
 
 
 def _undo_rows(peer: Peer, joined: Sequence[Circle]) -> list[_Row]:

@@ -13,6 +13,7 @@ times differ from those in the preview.
 import datetime as dt
 from collections.abc import Sequence
 
+from lichen.appkit.spans import clock_in_full
 from lichen.apps.circles import dates
 from lichen.apps.circles.content import Poll
 from lichen.apps.circles.dates import Span
@@ -62,20 +63,12 @@ def lines_of(poll: Poll, words: Words) -> list[Line]:
 
 
 def date_line(span: Span, zone: Zone, words: Words) -> Line:
-    """Return a date with its year, and before noon with words such as "in the morning".
-
-    These reveal a "7" that was meant for the evening. The zone is named if its clocks differ from
-    this computer's.
-    """
-    from babel.dates import format_time  # noqa: PLC0415 (slow to import)
-
+    """Return a date with its year. The zone is named if its clocks differ from this computer's."""
     start = dates.moment_in(span.start_ms, zone)
     day = words.date(start.date())
     if span.is_day:
         return Line(day=day)
-    time = words.clock(start.time())
-    if start.time() < dt.time(12):
-        time += f" ({format_time(start.time(), 'BBBB', locale=words.locale)})"
+    time = clock_in_full(start.time(), words)
     if span.end_ms:
         end = dates.moment_in(span.end_ms, zone)
         last_day = "" if end.date() == start.date() else f"{words.date(end.date(), start.date())}, "

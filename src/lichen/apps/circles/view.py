@@ -12,9 +12,11 @@ a cheap value that changes whenever the result may have, and is reused while the
 """
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
 from typing import cast
 
+from lichen.appkit.indexing import is_indexed_soon
 from lichen.apps.circles.content import (
     CHANGE,
     GATHERING,
@@ -25,6 +27,7 @@ from lichen.apps.circles.content import (
     subjects_of,
 )
 from lichen.feed.circles import CLOSE
+from lichen.feed.message import FeedId
 from lichen.people.view import MovesView
 from lichen.sdk import Peer, Statement, StatementIndex, network_of
 from lichen.words import N_
@@ -39,6 +42,14 @@ async def folded(peer: Peer) -> None:
     """Wait briefly until circles and polls reflect the newest messages."""
     await peer.circles.folded()
     await peer.statements(POLLS).folded()
+
+
+async def has_feeds(peer: Peer, feeds: Collection[FeedId]) -> bool:
+    """Wait briefly, and return whether polls reflect all stored messages of some feeds."""
+    polls = peer.statements(POLLS)
+    return await is_indexed_soon(
+        peer, partial(folded, peer), lambda: all(map(polls.has_feed, feeds))
+    )
 
 
 def version_of(peer: Peer) -> object:

@@ -164,12 +164,17 @@ class Wording:
         self._name = name
         self._translate = translator.translate
 
-    def people(self, feeds: Sequence[FeedId]) -> str:
-        """Return the names of up to ``NAMES_MAX`` people, and the number of the rest."""
+    def people(self, feeds: Sequence[FeedId], reader: FeedId | None = None) -> str:
+        """Return the names of up to ``NAMES_MAX`` people, and the number of the rest.
+
+        If ``reader`` is among them, they come first, as "you".
+        """
         translator = self._translator
+        you = self._translate(N_("you"))
+        listed = sorted(feeds, key=lambda feed: feed != reader)[:NAMES_MAX]
         # ``isolate`` keeps a name in a right-to-left script from reordering the text around it.
         names = translator.comma.join(
-            translator.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX]
+            you if feed == reader else translator.isolate(self._name(feed)) for feed in listed
         )
         more = len(feeds) - NAMES_MAX
         return (
@@ -545,11 +550,10 @@ class Wording:
             shares = poll.hosts
         sentences = (
             N_many(
-                "Through {name}'s computer: {some} of {n} answer",
-                "Through {name}'s computer: {some} of {n} answers",
-                poll.answer_count,
+                "{n} answer came through {name}'s computer",
+                "{n} answers came through {name}'s computer",
+                share.count,
                 name=self.people([share.host]),
-                some=share.count,
             )
             for share in shares
         )
@@ -593,6 +597,10 @@ def _notes(names: str, count: int) -> dict[str, Phrase]:
         "slot-lost": N_("A slot that you had taken was changed or removed. Please choose again."),
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=names),
+        "former-deputy": N_(
+            "A former deputy has continued the circle and asked this again. The members who have "
+            "moved answer there."
+        ),
         "decided-again": N_(
             "A deputy had continued the circle and asked this again. The result there is the one "
             "that the circle lists."

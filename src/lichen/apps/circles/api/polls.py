@@ -138,7 +138,7 @@ class PollSummary(Result, frozen=True):
     is_cancelled: bool = False
     """The gathering on its chosen date is cancelled."""
     is_in_old_circle: bool = False
-    """A deputy's continuation has taken the place of its circle."""
+    """A deputy has continued its circle, for everybody or for those who now answer it there."""
     is_reached: bool = False
     """The poll is a pledge without a verdict that has enough for its highest step.
 

@@ -176,7 +176,7 @@ async def show_command(session: Session, circle: str) -> None:
         _("Deputy"): say.people([details.deputy]) if details.deputy else "",
         _("Part of"): parent,
         _("A proposal passes if"): say.rule([details.rule], details.quorum),
-        _("Requests by poster"): WORDS.number(request_count) if request_count else "",
+        _("Requests to join"): WORDS.number(request_count) if request_count else "",
         _("Unused links"): WORDS.number(details.unused_links) if details.unused_links else "",
     })  # fmt: skip
     lines += [_role_sentence(details), *map(say.note, details.notes)]
@@ -319,8 +319,9 @@ async def create_command(
             )
             session.out.warning(warning)
         elif private and not (continues or feeds):
-            next_command = f"lichen invitation create {done.id[:9]}"
-            session.out.info(_("Next: {command}").format(command=next_command))
+            # ``_publish`` has suggested the other ways to add people.
+            alternative = f"lichen invitation create {done.id[:9]}"
+            session.out.info(_("Or: {command}").format(command=alternative))
 
 
 @command("change", examples=('lichen circle change mill --name "Mill Road"',), exits=PUBLISHES)
@@ -920,6 +921,9 @@ def _suggest_next(out: Output, details: api.CircleDetails) -> None:
         for move in details.moves:
             if move.is_by_deputy and move.new.id == details.id:
                 suggest(out, move.old.id, "poll list --circle ID")
+            # The owner has not joined a continuation into which others have followed its founder.
+            elif move.old.id == details.id and move.new.role == "outsider" and move.moved > 1:
+                suggest(out, move.new.id, "circle show ID")
 
 
 def _role_sentence(circle: api.CircleSummary) -> str:

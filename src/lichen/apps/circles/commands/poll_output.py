@@ -179,6 +179,7 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         amount = " --amount NUMBER" if poll.unit else ""
         return [f"poll answer ID {texts_of(poll.kind).answer_usage}{amount}"]
     # A poll that ``counts_people`` is answered in one's own circle, without joining the wider one.
-    if poll.cannot_answer == "not-a-member" and not poll.counts_people:
+    # The steward of an old circle may never admit anybody again.
+    if poll.cannot_answer == "not-a-member" and not (poll.counts_people or poll.is_in_old_circle):
         return [f"circle join {(poll.circle or '')[:9]}"]
     return ["poll again ID"] if poll.state == rules.INVALID else []

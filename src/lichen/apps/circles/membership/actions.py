@@ -25,6 +25,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from lichen.appkit.heirs import obstacles_of, refusal_for
+from lichen.appkit.indexing import has_own_minutes
 from lichen.appkit.readers import check_newcomers
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
@@ -51,6 +52,8 @@ from lichen.words import N_
 
 PEOPLE_PER_ENTRY = 25
 """The number of people who fit into a group message, with their seats."""
+ADMISSIONS_PER_ENTRY = 15
+"""The number of newcomers who fit into a group message, with their seats and permits."""
 PEOPLE_PER_INVITATION = 15
 """An encrypted message has 16 slots for recipients, and the group's key takes one."""
 INVITED = "invited"
@@ -301,7 +304,7 @@ async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> l
     # A seat that moves to a continuation gets an entry of its own, which also admits its delegates.
     entries = await asyncio.to_thread(delegation.move_entries, peer, circle, seats, reporters)
     moved = {feed for entry in entries for feed in feeds_in(entry["add"])}
-    for batch in in_batches([feed for feed in people if feed not in moved], PEOPLE_PER_ENTRY):
+    for batch in in_batches([feed for feed in people if feed not in moved], ADMISSIONS_PER_ENTRY):
         entries.append({"add": [feed for feed in batch if feed not in circle.members]})
         if seated := [feed for feed in batch if feed in seats]:
             entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
@@ -454,7 +457,7 @@ async def indexed(peer: Peer, id_or_name: str) -> Circle:
     It refuses while own messages are not indexed, since a new entry could then overlook the last.
     """
     circle = await peer.circles.find(id_or_name)
-    if not await asyncio.to_thread(peer.circles.has_feed, peer.id):
+    if not await has_own_minutes(peer):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
     return await peer.circles.find(circle.id)  # now with all that was indexed
 

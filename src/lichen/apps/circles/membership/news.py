@@ -13,6 +13,7 @@ join it automatically. A removal *for good* also takes away the key of a private
 
 from collections.abc import Iterator
 
+from lichen.appkit.member_names import member_faces
 from lichen.apps.circles.departures import removal_from
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.membership import access, notices, results, stewardship
@@ -129,8 +130,12 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
         yield News("vacant", request.statement, sentence, at_ms)
 
 
-def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
-    """Yield the owner's removal, and each removal for good while the owner was a member."""
+def removal_news(peer: Peer, circle: Circle) -> Iterator[tuple[News, str]]:
+    """Yield the owner's removal, and each removal for good while the owner was a member.
+
+    With the event comes a text that names the circle, and the others who were removed.
+    """
+    title = results.name_of(circle)
     if removal := removal_from(peer.circles.community(circle), circle, peer.id):
         sentence = N_("{name} removed you from a circle", name=NAME)
         if "moved" in removal.content:
@@ -138,7 +143,7 @@ def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
                 "{name} removed you from a circle, because your seat moved to other delegates",
                 name=NAME,
             )
-        yield since("removed", removal, sentence)
+        yield since("removed", removal, sentence), title
     # Only a group's own circle can remove for good. In any other, ``key_status`` is None.
     if not circle.removals.excluded or access.key_status(peer, circle) is None:
         return
@@ -148,10 +153,13 @@ def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
         if not removed or cause.author == peer.id:
             continue
         if peer.id in removed:
-            yield since("excluded", cause, N_("{name} removed you for good", name=NAME))
+            yield since("excluded", cause, N_("{name} removed you for good", name=NAME)), title
         # An old identity that was replaced is reported by ``replacement_news.py``.
-        elif peer.id in entry.state.members and removed - circle.replaced.keys():
-            yield since("excluded", cause, N_("{name} removed somebody for good", name=NAME))
+        elif peer.id in entry.state.members and (others := removed - circle.replaced.keys()):
+            faces = member_faces(peer, others, circle)
+            names = sorted(faces[feed].name or f"{feed[:9]}…" for feed in others)
+            sentence = N_("{name} removed somebody for good", name=NAME)
+            yield since("excluded", cause, sentence), f"{title}: {', '.join(names)}"
 
 
 def undo_news(peer: Peer, circle: Circle) -> Iterator[News]:

@@ -40,7 +40,7 @@ async def preview(peer: Peer, request: api.PreviewReplacement) -> api.Replacemen
     return api.Replacement(
         circle=circle.id,
         old=old,
-        running_host=host if host and _is_running(peer, host) else None,
+        running_host=host if host and _can_sign_in(peer, old, host) else None,
         obstacle=await asyncio.to_thread(access.removal_obstacle, peer, circle),
         is_excluded=old in circle.removals.excluded,
         was_removed=await asyncio.to_thread(_was_removed, peer, circle, old),
@@ -143,12 +143,14 @@ def _seat_of(peer: Peer, circle: Circle, feed: FeedId) -> MsgId | None:
     return continued.seats.get(feed) if continued else None
 
 
-def _is_running(peer: Peer, host: FeedId) -> bool:
-    """Return whether a host is known to run: on this computer, or connected to it.
+def _can_sign_in(peer: Peer, member: FeedId, host: FeedId) -> bool:
+    """Return whether a member's host is connected, or runs here and has their account.
 
     Recent messages prove nothing, since any peer can pass on the last ones of a lost host.
     """
-    return host in (peer.id, *peer.neighbours(), *peer.replication.feeds_here(only_running=True))
+    feeds_here = peer.replication.feeds_here()
+    # A restored host lacks the accounts that were made after its backup.
+    return member in feeds_here if host in feeds_here else host in peer.neighbours()
 
 
 def _was_removed(peer: Peer, circle: Circle, feed: FeedId) -> bool:

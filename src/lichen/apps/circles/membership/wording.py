@@ -109,9 +109,7 @@ def circle_notes(names: str) -> dict[str, Phrase]:
             "{people} may have to update Lichen to see who asks by poster.", people=names
         ),
         "left": N_(
-            "No longer in the circle: {people}. The minutes record that once the overdue questions "
-            "are closed, or after two days.",
-            people=names,
+            "No longer in the circle: {people}. The minutes will record that later.", people=names
         ),
         "counted-former": N_("Counted, but no longer in the circle: {people}", people=names),
         "counted-replaced": N_(

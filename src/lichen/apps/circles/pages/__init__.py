@@ -30,6 +30,8 @@ _WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
     Watch("circles.page", circle.watch_page, ignores_chat=True),
+    # The same for a page that lists other circles, whose counts include their unread messages.
+    Watch("circles.page_and_others", circle.watch_page),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),
     # Its result can change without a message, so it also runs every second.

@@ -43,11 +43,15 @@ from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, FeedId, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, message_in, number_in, segment_of
+from lichen.text.lines import split_commas
 
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a poll is asked; without any, in public."""
 _BULLET = re.compile(r"^\s*(?:[•◦▪‣·]|[-*\u2013](?=\s+[^\d\s]))")
 """The mark of a pasted list. A dash or a star before a number stays, as in "- 5 degrees"."""
+_NUMBERED = re.compile(r"\(?(\d\d?)[.)]\s+(.+)")
+_COMMA_IN_NUMBER = re.compile(r"\d,\d")
+"""A line such as "1,5 l" is not split, since a choice has no preview that would show a mistake."""
 
 
 async def ask(visit: Visit) -> Answer:
@@ -160,19 +164,35 @@ def _has_unusual_field(form: Mapping[str, str], kind: Kind | None) -> bool:
 
 
 def _options_in(form: Mapping[str, str]) -> list[str]:
-    """Return the lines of the field for options. Those of a choice lose their bullets.
+    """Return the lines of the field for options. Those of a choice lose their list marks.
 
-    The preview removes the bullets of dates and slots.
+    The preview removes those of dates and slots.
     """
     lines = form.get("options", "").splitlines()
     kind = kind_named(form.get("kind", ""))
     match kind:
         case Kind.CHOICE:
-            return [_BULLET.sub("", line) for line in lines]
+            return _choice_options(lines)
         case Kind.PROPOSAL | Kind.DATE | Kind.PLEDGE | Kind.SIGN_UP | Kind.TASK | None:
             return lines
         case _:
             assert_never(kind)
+
+
+def _choice_options(lines: Sequence[str]) -> list[str]:
+    """Return the options in a typed or pasted list, without its bullets or numbers.
+
+    A choice needs two options, so a single line is a list with commas. Numbers are removed only if
+    they count up from 1 in all entries.
+    """
+    entries = [_BULLET.sub("", line).strip() for line in lines if line.strip()]
+    if len(entries) == 1 and not _COMMA_IN_NUMBER.search(entries[0]):
+        entries = [part.strip() for part in split_commas(entries[0]) if part.strip()]
+    matches = [*filter(None, map(_NUMBERED.fullmatch, entries))]
+    counts_up = [int(match[1]) for match in matches] == [*range(1, len(entries) + 1)]
+    # In "1. Mai" and "2. Mai", the numbers are what tells the options apart.
+    is_distinct = len({match[2] for match in matches}) == len(entries)
+    return [match[2] for match in matches] if counts_up and is_distinct else entries
 
 
 def _request(form: Mapping[str, str]) -> api.Ask:
@@ -190,7 +210,8 @@ def _request(form: Mapping[str, str]) -> api.Ask:
         count_people="count-people" in form,
         circle=form.get("circle"),
         group=form.get("group"),
-        to=form.get("conversation", "").split(),
+        # An empty field gives an empty id, which is refused; an empty list would ask in public.
+        to=(form["conversation"].split() or [""]) if "conversation" in form else [],
     )
 
 

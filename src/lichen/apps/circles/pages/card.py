@@ -66,10 +66,10 @@ async def submit(visit: Visit) -> Answer:
 async def tap(visit: Visit) -> None:
     """Publish the answer that results from the form of a card. Raises ApiError.
 
-    ``choice`` replaces the chosen options, ``none`` says that no date suits, and ``add`` and
-    ``drop`` change one option. ``saw`` is the id of the correction that the card showed. If the
-    wording has changed since, the tap is refused, unless it gives up a slot or a pledge. None in
-    the ``Tap`` keeps that part of the last answer.
+    ``choice`` replaces the chosen options, ``none`` says that no date suits, and ``add``,
+    ``maybe`` and ``drop`` change one option. ``saw`` is the id of the correction that the card
+    showed. If the wording has changed since, the tap is refused, unless it gives up a slot or a
+    pledge. None in the ``Tap`` keeps that part of the last answer.
     """
     peer = visit.peer
     form = visit.form
@@ -80,6 +80,7 @@ async def tap(visit: Visit) -> None:
         saw=form.get("saw", ""),
         choices=[] if "none" in form else choices,
         add=number_in(form, "add"),
+        maybe=number_in(form, "maybe"),
         drop=number_in(form, "drop"),
         amount=form.get("amount", ""),
         reason=form.get("reason"),

@@ -71,7 +71,11 @@ class Polls(msgspec.Struct, frozen=True):
     staying: list[api.PollSummary]
     """The open polls and tasks that go on in an earlier circle, such as pledges."""
     just_finished: list[api.PollSummary]
-    """The closed polls that the page shows: those that have ended within the last week."""
+    """The closed polls that the page shows.
+
+    These are the pledges in which the owner has yet to do their part, and then the polls that have
+    ended within the last week.
+    """
     just_answered: list[MsgId]
     """The open polls that the owner answered a moment ago.
 
@@ -225,9 +229,15 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
     tasks = [task for task in all_tasks if board.task_of(task, now_ms).status in unfinished]
     card_count = CARDS_MAX if is_member else 0
     task_card_count = TASK_CARDS_MAX if is_member else 0
-    just_finished = [tally for tally in closed if has_just_finished(tally, now_ms)]
+    owed = [tally for tally in closed if queries.duty_of(peer, tally, now_ms) == queries.ACT]
+    owed_ids = {tally.poll.key for tally in owed}
+    just_finished = [
+        tally
+        for tally in closed
+        if has_just_finished(tally, now_ms) and tally.poll.key not in owed_ids
+    ]
     return Polls(
-        just_finished=summaries(peer, just_finished[:CLOSED_ROWS_MAX], now_ms),
+        just_finished=summaries(peer, [*owed[:ROWS_MAX], *just_finished[:CLOSED_ROWS_MAX]], now_ms),
         just_answered=[
             tally.poll.key
             for tally in open_polls[:card_count]

@@ -85,6 +85,8 @@ def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
         entry for entry in circle.minutes if not is_after(entry.statement, deadline_ms)
     )
     could_answer = {member for entry in timely_entries for member in entry.state.members}
+    # A feed arrives in order, so all answers before a notice of leaving are here.
+    could_answer.difference_update(unrecorded_leaves(circle))
     people = sorted(could_answer.intersection(unmet_members, queries.electors(tally)))
     return [Note("unmet", people)] if could_change(tally, people) else []
 
@@ -153,13 +155,13 @@ def _unreached(peer: Peer, tally: Tally) -> set[FeedId]:
 
 
 def _without_answer(tally: Tally, people: set[FeedId]) -> set[FeedId]:
-    """Return ``people`` without those who answered in time or left before the deadline."""
+    """Return ``people`` without those who answered in time or have left."""
     deadline_ms = tally.poll.deadline_ms
     answered = {
         answer.author for answer in tally.messages.answers if rules.is_timely(answer, deadline_ms)
     }
     # The minutes, and so ``people``, list a leaver until the steward has recorded the leave.
-    return people.difference(answered, unrecorded_leaves(tally.circle, deadline_ms))
+    return people.difference(answered, unrecorded_leaves(tally.circle))
 
 
 def _present_keys(peer: Peer, tally: Tally, since_ms: int) -> Mapping[FeedId, FeedId]:

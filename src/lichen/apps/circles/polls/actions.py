@@ -32,7 +32,7 @@ from typing import assert_never
 
 from msgspec.structs import replace
 
-from lichen.appkit.items import NotYetError, pending_item
+from lichen.appkit.items import NotYetError, OvertakenError, pending_item
 from lichen.apps.circles import (
     api,
     content,
@@ -70,7 +70,7 @@ from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
-from lichen.apps.circles.view import POLLS, folded
+from lichen.apps.circles.view import folded, has_feeds
 from lichen.apps.circles.wording import CANNOT_ANSWER, COMPLETES, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -239,6 +239,9 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
     # The wait comes before the lock, so that it holds up no other action.
     await _await_confirmation(peer, request.id)
     async with peer.circles.lock:
+        # An answer from a browser's outbox is compared with the last one; see ``publish_answer``.
+        if pending_item(peer.id):
+            await check_own_answers_indexed(peer)
         tally = await queries.open_tally(peer, request.id)
         check_numbering(tally, request.id, [*request.choices, *request.maybe])
         guest = own_guest(tally, peer.id, request.guest)
@@ -266,6 +269,16 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         # Even a repeated answer, which publishes nothing, marks the poll as read.
         mark_poll_read(peer, tally)
         return await publish_answer(peer, tally, new_answer, last_answer)
+
+
+async def check_own_answers_indexed(peer: Peer) -> None:
+    """Raise NotYetError unless a tally that is read after this call has all the owner's answers.
+
+    A tally waits only briefly for the index. Checking after the read would not do, since the index
+    may catch up in between.
+    """
+    if not await has_feeds(peer, [peer.id]):
+        raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
 
 
 class CompletingError(ApiError):
@@ -384,17 +397,14 @@ async def publish_answer(
     poll = tally.poll
     is_repeat = _is_repeat(tally, new, last)
     # A browser's outbox keeps a tap while the peer is out of reach, so it may arrive after a newer
-    # answer. It replaces only an answer that its sender knew of, so ``last`` must be up to date.
-    # ``pending_item`` is None unless this request comes from an outbox, and ``has_feed`` says
-    # whether all stored messages of a feed are indexed.
+    # answer. It replaces only an answer that its sender knew of. ``pending_item`` is None unless
+    # this request comes from an outbox.
     outbox_item = pending_item(peer.id)
-    if outbox_item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
-        raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
     # A repeat overwrites nothing, so it succeeds even if its sender did not know of ``last``.
     if is_repeat:
         return api.Done(poll.key, [])
     if outbox_item and not outbox_item.may_replace(last.statement.key if last else None):
-        raise ApiError("refused", N_("Another answer of yours arrived first."))
+        raise OvertakenError("refused", N_("Another answer of yours arrived first."))
     # In the message, ``branch`` names the answer that this one follows.
     branch = [last.statement.key] if last else []
     position = content.encode_answer(

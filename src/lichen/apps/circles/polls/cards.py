@@ -33,6 +33,7 @@ from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Vote
 from lichen.apps.circles.corrections import is_worth_extending
+from lichen.apps.circles.departures import unrecorded_leaves
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.polls import absences, closes, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
@@ -306,14 +307,10 @@ async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
 def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     """Return the card of a poll."""
     poll = poll_summary(peer, tally, now_ms)
-    electorate = tally.electorate
     refusal = seats.refusal_of(peer, tally, now_ms)
     absence_notes = absences.missing(peer, tally, now_ms) if poll.duty == queries.CLOSE else []
     missing = [feed for note in absence_notes for feed in note.people]
     names = _names(peer, tally, poll, missing)
-    # A circle's poll has an ``electorate``, in which the delegates of one seat can be a single
-    # voter. Otherwise ``electors`` gives the people of a conversation, or nobody.
-    voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
     last_answer = queries.own_answer(tally, peer.id)
     late_slots = queries.late_slots(tally, now_ms)
     return Card(
@@ -325,7 +322,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         replaces=last_answer.statement.key if last_answer else "",
         refusal=refusal,
         note=_note(peer, tally),
-        electorate=len(voters),
+        electorate=_voter_count(tally),
         # An empty vote says that no date suits, unless dates were added since (``unseen``).
         none_count=sum(
             answer.vote == Vote() and not answer.unseen for answer in tally.count.answers
@@ -339,6 +336,22 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         is_extendable=is_worth_extending(tally.poll, now_ms),
         names=names,
     )
+
+
+def _voter_count(tally: Tally) -> int:
+    """Return ``Card.electorate``."""
+    electorate = tally.electorate
+    if electorate is None:
+        return len(queries.electors(tally))  # the people of a conversation, or nobody
+    # The minutes list a leaver until the steward has recorded the leave. Unless an answer of theirs
+    # counts, an open poll expects none.
+    if tally.state == rules.OPEN:
+        answered = {answer.author for answer in tally.count.answers}
+        gone = unrecorded_leaves(tally.circle).keys() - answered
+        members = tuple(feed for feed in electorate.members if feed not in gone)
+        electorate = replace(electorate, members=members)
+    # The delegates of one seat can be a single voter.
+    return len(rules.voters_of(tally.poll, electorate))
 
 
 def _note(peer: Peer, tally: Tally) -> api.Note | None:

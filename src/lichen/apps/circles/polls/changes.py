@@ -58,7 +58,7 @@ from lichen.apps.circles.polls.actions import (
 from lichen.apps.circles.polls.renaming import check_added, parse_names
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.slot_names import Names, as_signed, with_names
-from lichen.apps.circles.view import POLLS, folded
+from lichen.apps.circles.view import folded, has_feeds
 from lichen.apps.circles.wording import CANNOT_ANSWER
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -260,8 +260,7 @@ async def _indexed_tally(peer: Peer, poll_id: str) -> Tally:
 
     Only an author's first replacement of a poll counts, so an earlier one must not be overlooked.
     """
-    await folded(peer)
-    if not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
+    if not await has_feeds(peer, [peer.id]):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
     return await queries.open_tally(peer, poll_id)
 

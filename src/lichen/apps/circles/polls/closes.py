@@ -21,8 +21,8 @@ place by starting a new circle.
 """
 
 import asyncio
-from collections.abc import Sequence
 
+from lichen.appkit.indexing import has_own_minutes
 from lichen.apps.circles import api, content, dropouts, gatherings, proposals, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import Content
@@ -34,7 +34,7 @@ from lichen.apps.circles.membership.wording import join_sentences
 from lichen.apps.circles.polls import absences, deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.view import has_feeds
 from lichen.apps.circles.wording import ASKER_LEFT, CANNOT_ANSWER, caution
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Peer
@@ -57,7 +57,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
             *queries.electors(tally),
             *(answer.author for answer in tally.messages.answers),
         }
-        if not await asyncio.to_thread(_is_indexed, peer, [*feeds]):
+        if not (await has_own_minutes(peer) and await has_feeds(peer, feeds)):
             raise ApiError("refused", STILL_INDEXING, TRY_LATER)
         tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
         if tally.state != OPEN:
@@ -299,8 +299,3 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     if parent.state != rules.REPORTED and seats.is_missing_in(parent, copy):
         result["counted"] = False
     return await publish_about(peer, copy.poll, outcome | {"result": result})
-
-
-def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
-    """Return whether the stored messages of ``feeds``, and the owner's minutes, are indexed."""
-    return all(map(peer.statements(POLLS).has_feed, feeds)) and peer.circles.has_feed(peer.id)

@@ -38,7 +38,11 @@ from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.membership.finality import check_not_undone
-from lichen.apps.circles.membership.stewardship import continued_circles, joined_continuation
+from lichen.apps.circles.membership.stewardship import (
+    continued_circles,
+    is_undone,
+    joined_continuation,
+)
 from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
@@ -354,12 +358,37 @@ def kept_deadline_ms(tally: Tally, circle: Circle | None, now_ms: float) -> int:
     return (tally.poll.deadline_ms or 0) if is_moved and queries.is_open(tally, now_ms) else 0
 
 
+def is_in_old_circle(peer: Peer, tally: Tally) -> bool:
+    """Return whether a deputy has continued a poll's circle, or members answer it in such a one."""
+    if tally.circle is None:
+        return False
+    return peer.circles.is_continued(tally.circle) or _is_asked_by_former_deputy(peer, tally)
+
+
+def _is_asked_by_former_deputy(peer: Peer, tally: Tally) -> bool:
+    """Return whether members have followed a dismissed deputy, who has asked an open poll again.
+
+    The poll still counts in its own circle, in which the owner has stayed.
+    """
+    circle = tally.circle
+    if circle is None or not circle.ever_deputies or tally.state != OPEN:
+        return False
+    if peer.circles.is_continued(circle):
+        return False
+    return any(
+        new.was_followed_by(new.founder) and not is_undone(peer, new)
+        for repetition in _repetitions_by_former_deputies(peer, tally, circle)
+        if (new := repetition.circle)
+    )
+
+
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     """Yield the notes on how a poll relates to those of its street's other circles.
 
     The codes mean:
 
         asked-again      it is open, and has a repetition
+        former-deputy    the same, in a continuation that does not hold for the owner
         closed-before    its original has a verdict
         decided-again    it has a verdict, and so has its repetition
         had-slots        these people had slots that are still free, and have not answered since
@@ -368,6 +397,8 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     """
     if queries.asked_again(peer, tally):
         yield Note("asked-again")
+    if _is_asked_by_former_deputy(peer, tally):
+        yield Note("former-deputy")
     if any(original.verdict for original in queries.originals(peer, tally)):
         yield Note("closed-before")
     if _is_decided_again(peer, tally):
@@ -434,7 +465,13 @@ def _stays(tally: Tally) -> bool:
 
 
 def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> bool:
-    """Return whether a poll has a verdict in a continuation that does not hold for the owner.
+    """Return whether a poll has a verdict in a continuation that does not hold for the owner."""
+    repetitions = _repetitions_by_former_deputies(peer, tally, circle)
+    return any(repetition.verdict for repetition in repetitions)
+
+
+def _repetitions_by_former_deputies(peer: Peer, tally: Tally, circle: Circle) -> list[Tally]:
+    """Return the repetitions of a poll in continuations that do not hold for the owner.
 
     A dismissed deputy may have continued the circle all the same, with members who had not heard of
     the dismissal. A poll that was asked after the deputy's time does not count, or they could
@@ -448,18 +485,19 @@ def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> boo
         if before.state.deputy != entry.state.deputy and asked_ms < entry.statement.claimed_ms
     } - {None}
     if not deputies:
-        return False
+        return []
     # ``successors`` leaves out the circles of a founder who was removed for good, whereas
     # ``in_group`` has all circles of a private group.
     candidate_circles = (
         peer.circles.in_group(circle.group) if circle.group else peer.circles.successors(circle)
     )
-    return any(
-        _is_decided_repetition(candidate, tally)
+    return [
+        candidate
         for new in candidate_circles
         if (new.continues, new.group) == (circle.id, circle.group) and new.founder in deputies
         for candidate in queries.similar_in(peer, new, tally)
-    )
+        if repeats.original_key(candidate) in tally.versions
+    ]
 
 
 def _community_after_a_move(peer: Peer, tally: Tally) -> Community | None:

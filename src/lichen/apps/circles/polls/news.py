@@ -35,7 +35,7 @@ from lichen.apps.circles.polls.duties import GRACE_MS
 from lichen.apps.circles.rules import Tally
 from lichen.feed.circles import replaced_by
 from lichen.feed.message import FeedId
-from lichen.sdk import Peer
+from lichen.sdk import Peer, Statement
 from lichen.words import N_
 
 REMINDER_MS = DAY_MS
@@ -170,22 +170,35 @@ def _result_news(tally: Tally, own_id: str) -> Iterator[News]:
     close = tally.close.statement if tally.close else None
     outcome = tally.outcome.statement if tally.outcome else None
     decision = outcome if tally.poll.origin else close
-    # Only the first case that applies is told. The first three are told even to the author of the
-    # decision, whose peer may have published it by itself.
+    # Only the first case that applies is told. The author of the decision is told too, unless they
+    # have surely closed the poll by hand.
     if tally.verdict is not None and decision is not None:
-        if any(answer.author == own_id for answer in queries.acting_answers(tally)):
-            yield since("met", decision, N_("A pledge is met, and you are in it"))
+        own_parts = [answer for answer in queries.acting_answers(tally) if answer.author == own_id]
+        if own_parts:
+            news = since("met", decision, N_("A pledge is met, and you are in it"))
+            yield news._replace(is_owed=not own_parts[0].is_done)
         elif _is_uncounted(tally, own_id):
             yield since("result", decision, N_("A question was closed without your answer"))
         elif _is_own_tie(tally, own_id):
             yield since("tie", decision, N_("Your question ended in a tie, which you can settle"))
-        elif decision.author != own_id:
+        elif tally.verdict.name == rules.MET and tally.poll.asker == own_id:
+            yield since("result", decision, N_("The pledge that you asked for is met"))
+        elif decision.author != own_id or _may_be_automatic(tally, decision):
             yield since("result", decision, N_("A question has a result"))
     if tally.state == rules.INVALID and close is not None:
         yield since("invalid", close, N_("The result of a question is invalid"))
     # The outcome of a copy is its decision, which has its event above.
     if outcome is not None and outcome is not decision and outcome.author != own_id:
         yield since("outcome", outcome, N_("{name} wrote what follows from a question", name=NAME))
+
+
+def _may_be_automatic(tally: Tally, decision: Statement) -> bool:
+    """Return whether a peer may have published a decision by itself, which no message says.
+
+    A peer does so after the deadline, and for a pledge as soon as its highest step is reached.
+    """
+    is_met = tally.verdict is not None and tally.verdict.name == rules.MET
+    return is_met or queries.is_overdue(tally.poll, decision.claimed_ms)
 
 
 def _is_uncounted(tally: Tally, own_id: str) -> bool:

@@ -41,7 +41,7 @@ from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Outcome, SignedAnswer, Vote
 from lichen.apps.circles.departures import new_people_after, unrecorded_leaves
 from lichen.apps.circles.membership.results import circle_summary, name_of, seat_name
-from lichen.apps.circles.polls import changes, provisional, seats
+from lichen.apps.circles.polls import changes, moves, provisional, seats
 from lichen.apps.circles.polls.change_results import (
     correction_row,
     earlier_rows,
@@ -82,7 +82,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         deadline_ms=poll.deadline_ms,
         circle=poll.circle,
         circle_name=name_of(tally.circle),
-        is_in_old_circle=bool(tally.circle and peer.circles.is_continued(tally.circle)),
+        is_in_old_circle=moves.is_in_old_circle(peer, tally),
         is_private=bool(poll.statement.readers),
         options=[
             api.Option(

@@ -37,6 +37,8 @@ class Tap(Hidden, frozen=True, kw_only=True):
     """The indexes that replace all earlier ones. An empty list says that no date suits."""
     add: int | None = None
     """A date or a slot to accept besides the others."""
+    maybe: int | None = None
+    """A date to accept only "if need be"."""
     drop: int | None = None
     """A date or a slot to give up. In a pledge, any value withdraws the answer."""
     amount: str = ""
@@ -56,6 +58,7 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
     # answer, and one would be lost. The actions take ``peer.circles.lock`` themselves, so this has
     # to be another lock.
     async with peer.lock("circles.tap"):
+        await actions.check_own_answers_indexed(peer)
         tally = await queries.open_tally(peer, tap.key)
         poll = tally.poll
         # The poll itself was withdrawn. This comes first, so that giving up a slot is refused too.
@@ -93,14 +96,18 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
     if tap.choices is not None:
         choices = {*tap.choices}
         maybe = set()
+    # An answer is *omitted* if whoever closes the poll has promised not to count it, so that its
+    # author can answer in another circle. The card shows none of its options, so they must not come
+    # back unseen.
+    elif last is not None and tally.is_omitted(last) and {tap.add, tap.maybe, tap.drop} != {None}:
+        choices = set()
+        maybe = set()
     if tap.add is not None:
-        # An answer is *omitted* if whoever closes the poll has promised not to count it, so that
-        # its author can answer in another circle. The card shows none of its options, so they must
-        # not come back unseen.
-        if last is not None and tally.is_omitted(last):
-            choices = set()
-            maybe = set()
         choices.add(tap.add)
+        maybe.discard(tap.add)
+    if tap.maybe is not None:
+        maybe.add(tap.maybe)
+        choices.discard(tap.maybe)
     is_same = choices == {*old_vote.choices}
     # A reason is the text beside an answer. That of a vote argues for its option, so it is dropped
     # when the option changes. In a date poll, a pledge or a sign-up (``keeps_reason``) it is a

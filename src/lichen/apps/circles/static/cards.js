@@ -8,6 +8,7 @@
 
 import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
+import { askBeforeLeaving } from "../leaving.js";
 import { fillList, isListed, isStopped, setText, statusOf } from "../outbox_list.js";
 import { add, discard, supersedes, texts, watch } from "../outbox_store.js";
 import { ask, isAway, probe } from "../reach.js";
@@ -23,6 +24,7 @@ const errorTexts = new WeakMap();
 const tappedAt = new WeakMap();
 const tappedCards = new Map(); // by the ids of this page's items that have never waited
 let items = [];
+let stopAsking = null;
 
 const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
 const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
@@ -180,8 +182,8 @@ function tap(card, button) {
 
 // Returns a hidden form with the fields of an item. The card may have been loaded again since the tap, and
 // then lacks the amount and what else was entered.
-function formOf(card, { fields }) {
-  const form = Object.assign(document.createElement("form"), { method: "post", action: card.action, hidden: true });
+export function formOf({ place, fields }) {
+  const form = Object.assign(document.createElement("form"), { method: "post", action: place, hidden: true });
   for (const [name, value] of Object.entries(fields))
     form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
   return document.body.appendChild(form);
@@ -194,7 +196,7 @@ async function showAnswer(card, { item, result, reason, page }) {
   const needsConsent =
     page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;
   if (isSeen || needsConsent) await discard(item.id);
-  if (needsConsent) return showsQuestion(page, formOf(card, item));
+  if (needsConsent) return showsQuestion(page, formOf(item));
   const renewed = (item.path === pathOf(card) && page.querySelector(".poll-card")) || (await load(card));
   if (renewed) show(card, renewed);
   if (isSeen) showError(card, textOf(page.querySelector(".poll-fault")) || reason);
@@ -215,6 +217,20 @@ document.addEventListener("submit", (event) => {
   }
   event.preventDefault();
 });
+
+// The people under "Only if certain people take part" wait for Save or a tap on a step. Saved one by one, a
+// list that is half changed could complete the pledge for good.
+document.addEventListener("change", ({ target }) => {
+  if (target.matches("#with [type=checkbox]")) stopAsking ??= askBeforeLeaving();
+});
+
+function endAsking({ target }) {
+  if (!target.matches(".poll-card")) return;
+  stopAsking?.();
+  stopAsking = null;
+}
+
+document.addEventListener("submit", endAsking, { capture: true });
 
 // With several steps, Enter in the amount keeps the step that the owner has chosen, or leads to the choice.
 document.addEventListener("keydown", (event) => {
