@@ -60,6 +60,7 @@ WHOLE = {
     "SELECT feed, first, last, source FROM unaudited JOIN feeds USING (feed_no)"
     " ORDER BY feed_no, first": "read once",
     "SELECT ifnull(max(received_no), 0) FROM messages": "one row at the end of the table",
+    "SELECT 1 FROM search_times LIMIT 1": "it stops at the first row",
     " ".join(_WITHHELD.split()): "once for a search, and only the offers of the owner's circles",
 }
 """Queries that may scan a table, each with its reason. The feeds are scanned once, at opening."""

@@ -216,6 +216,26 @@ def test_reminders_come_and_go(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
+def test_an_answer_does_not_count_for_a_moved_gathering(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        async def shown_form() -> dict[str, str]:
+            page = (await site.get(path_of(key))).text
+            return {"answer": "yes", "saw": re.findall(r'name="saw" value="(\d+)"', page)[0]}
+
+        anna = writer(1)
+        key = announce(anna, "Swap", hours(10))
+        await site.receive(anna)
+        waiting = await shown_form()
+        anna.write(type="about", about=key, startDateTime=hours(100))
+        await site.receive(anna)
+        assert "has been moved" in (await site.post(f"{path_of(key)}/attend", waiting)).text
+        assert not site.own_messages()
+        await site.post(f"{path_of(key)}/attend", await shown_form())
+        assert len(site.own_messages()) == 1
+
+    visit(scene)
+
+
 def test_a_calendar_app_reads_the_feeds_by_their_tokens(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)

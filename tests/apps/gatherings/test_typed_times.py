@@ -12,6 +12,7 @@ from lichen.api.client import OfflineClient
 from lichen.apps.gatherings import times
 from lichen.apps.gatherings.form_times import read_times
 from lichen.sdk import ApiError
+from lichen.sdk.web import segment_of
 from lichen.words import words_for
 
 NOW_MS = dt.datetime(2027, 1, 4, 10, tzinfo=dt.UTC).timestamp() * 1000
@@ -117,5 +118,51 @@ def test_methods_warn_of_a_second_reading(visit: Callable[[Any], None]) -> None:
         for response in created, changed, late:
             (notice,) = response["notices"]
             assert "read as “2071-01-09 03:30”. If you mean “2071-01-09 15:30”" in notice
+
+    visit(scene)
+
+
+@pytest.mark.parametrize(
+    ("start", "is_said"), [("16 Jan 6-8", True), ("16 Jan 6-8pm", False), ("16 Jan", False)]
+)
+def test_the_question_says_that_a_start_is_in_the_morning(start: str, is_said: bool) -> None:
+    words = words_for("en")
+    _details, question = read_times({"start": start, "zone": "UTC", "seen": ""}, words, NOW_MS)
+    assert question is not None
+    assert ("(in the morning)" in "".join(map(words.translate, question.notices))) == is_said
+
+
+def fields_of(page: Any) -> dict[str, str]:
+    fields = re.findall(r'name="([^"]+)" value="([^"]*)"', page.text.partition('id="gathering"')[2])
+    return {name: html.unescape(value) for name, value in fields}
+
+
+@pytest.mark.parametrize(
+    ("start", "meant"),
+    [
+        ("17 Jan 2071 18:00", ["2071-01-17 18:00", "2071-01-17 20:00"]),
+        ("2071-01-17 19:00", ["2071-01-17 19:00", "2071-01-17 21:00"]),
+        ("17 Jan 2071 5-9pm", ["2071-01-17 17:00", "2071-01-17 21:00"]),
+        ("16 Jan 2071 5pm", ["2071-01-16 17:00", "2071-01-16 20:00"]),
+        ("17 Jan 2071", ["2071-01-17", ""]),
+    ],
+)
+def test_an_end_that_no_longer_fits_moves_along(
+    visit: Callable[[Any], None], start: str, meant: list[str]
+) -> None:
+    async def scene(site: Any) -> None:
+        bbq = {"title": "BBQ", "start": "2071-01-16 18:00", "end": "20:00", "zone": "UTC"}
+        created = await OfflineClient(site.service).call("gatherings.create", bbq)
+        path = f"/gatherings/{segment_of(created['id'])}/edit"
+        question = await site.post(path, {**fields_of(await site.get(path)), "start": start})
+        assert "Is this the right time?" in question.text
+        assert (await site.post(path, fields_of(question))).status_code == 303
+        form = fields_of(await site.get(path))
+        assert [form["start"], form["end"]] == meant
+
+        # What the form shows is read back as the same times, without a question.
+        count = len(site.own_messages())
+        assert (await site.post(path, form)).status_code == 303
+        assert len(site.own_messages()) == count
 
     visit(scene)

@@ -12,6 +12,7 @@ from lichen.apps.git.issues.pages import path_of_message
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.web.data.readonly import PublicScriptPeer
@@ -41,6 +42,35 @@ def test_a_backdated_push_is_a_new_revision(visit: Any, project: Any, writer: An
         assert "review of revision 1" in (await site.get(f"{issue_path(key)}?seen={first}")).text
         done = await site.call("git.pulls.merge", {"id": key, "revision": "2"})
         assert done["state"] == "merged"
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("case", ["same", "built on", "preserved", "other files"])
+def test_the_same_merge_made_twice_is_no_conflict(
+    visit: Any, project: Any, writer: Any, case: str
+) -> None:
+    async def scene(site: Any) -> None:
+        git_project, ana, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        work = git_project.work
+        await git_project.change(add=[ana.id, cleo.id])
+        fix = work.commit("Fix", {"b": "1"})
+        work.git("reset", "--hard", "HEAD~")
+        base = work.commit("Base", {"c": "1"})
+        seen = (await git_project.push()).published
+        work.git("merge", fix)
+        tree = f"{base if case == 'other files' else 'HEAD'}^{{tree}}"
+        lost = work.git("commit-tree", "-m", "By Cleo", "-p", base, "-p", fix, tree)
+        lost_id = await git_project.push_as(cleo, {MAIN: lost}, refsBranch=seen)
+        tip = work.commit("More", {"d": "1"}) if case == "built on" else work.refs()[MAIN]
+        ana.write(type="post", text="Her push is the later one.")
+        await git_project.push_as(ana, {MAIN: tip}, refsBranch=seen)
+        if case == "preserved":  # as an earlier release does with its next push
+            refs = {MAIN: tip, "refs/heads/conflict-0123abcd/main": lost}
+            await git_project.push_as(ana, refs, refsBranch=[lost_id])
+        mirror = await git_project.mirror()
+        assert mirror.refs[MAIN] == tip
+        assert bool(warnings_of(git_project.peer, mirror)) == (case == "other files")
 
     visit(scene)
 

@@ -102,6 +102,54 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
     assert sync(removeds, url)[0] == 3
 
 
+def test_a_push_that_the_steward_lacked_is_explained_and_can_be_rejected(
+    start_peer: Any, tmp_path: Path
+) -> None:
+    steward, owner, removed = (start_peer() for _ in range(3))
+    owners = Work(tmp_path / "owner", lichen_environment(owner.home)).init()
+    removeds = Work(tmp_path / "removed", lichen_environment(removed.home))
+    circle = {"circle": steward.call("circles.create", {"name": "Mill", "private": True})["id"]}
+    for peer in owner, removed:
+        invite(steward, peer, circle["circle"])
+        wait_until(lambda peer=peer: peer.call("circles.get", circle)["role"] == "member", 120)
+    meet(steward, owner)
+    steward.stop()
+    befriend(owner, removed)
+    meet(owner, removed)
+    repo = {"repo": owner.call("git.create", {"name": "notes", **circle})["url"]}
+    wait_until(lambda: removed.feed in str(owner.call("git.who", repo)["readers"]), 120)
+    owner.call("git.who", {**repo, "add": [removed.feed]})
+    first = owners.commit("First")
+    owners.git("remote", "add", "ssb", repo["repo"])
+    owners.git("push", "ssb", "main")
+    meet(owner, removed)
+    removeds.git("clone", repo["repo"], ".")
+    hidden = removeds.commit("Unseen title")
+    removeds.git("push")
+    wait_until(lambda: f"{hidden}\t{MAIN}" in owners.git("ls-remote", "ssb"), 120)
+    owner.stop()
+    removed.stop()
+    steward.start()
+    steward.call("circles.removeForGood", {**circle, "people": [removed.feed], "anyway": True})
+    owner.start()
+    meet(steward, owner)
+    wait_until(lambda: f"{first}\t{MAIN}" in owners.git("ls-remote", "ssb"), 120)
+
+    def printed(*arguments: str) -> str:
+        done = owners.run("lichen", "git", *arguments)
+        assert done.returncode == 0, done.stderr.decode()
+        return (done.stderr + done.stdout).decode()
+
+    assert "before the steward had received their push to main" in printed("who")
+    removal = printed("who", "--from-now", "--remove", removed.feed)
+    assert "The last push of" not in removal
+    push_id = removal.partition("--cancel-from ")[2].split()[0]
+    log = printed("log")
+    assert f"{MAIN}: {hidden[:8]}" in log
+    assert "Unseen title" not in log
+    assert "does not count" not in printed("who", "--cancel-from", push_id)
+
+
 async def state_of(git_project: Any) -> tuple[bool, str]:
     mirror = await git_project.mirror()
     return is_complete(git_project.peer, mirror), " ".join(warnings_of(git_project.peer, mirror))

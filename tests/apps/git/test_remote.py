@@ -52,7 +52,9 @@ def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     assert "\x1b" not in log
 
     offered = their_work.commit("Offer", {"b": "1"})
-    assert b"your push is a proposal" in their_work.run("git", "push").stderr
+    notes = their_work.run("git", "push").stderr
+    assert b"your push is a proposal" in notes
+    assert b"No copy is confirmed yet" in notes, "a connection may be dead"
     wait_until(lambda: maintainer.call("git.who", {"repo": url})["proposals"], 120)
     our_work.git("pull", "ssb", lichen(our_work, "who").split()[-1])
     assert our_work.git("rev-parse", "HEAD") == offered
@@ -156,12 +158,26 @@ def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> N
         f'done\nexec {shutil.which("git")} "$@"\n'
     )
     git.chmod(0o700)
-    for version, reason in (("2.25.1", b"Git 2.25.1 is too old"), ("2.40.0", b"remote rejected")):
+    for version, reason in (("2.25.1", b"Install git 2.29 or"), ("2.40.0", b"remote rejected")):
         old = Work(work.path, work.environment | {"VERSION": version})
         done = old.run("git", f"--exec-path={git.parent}", "push", "ssb", "trunk")
         assert done.returncode != 0
         assert reason in done.stderr
     assert work.git("for-each-ref", "refs/remotes") == work.git("ls-remote", "ssb") == ""
+
+
+def test_an_old_git_does_not_apply_the_users_settings_to_the_peer(
+    work: Work, tmp_path: Path
+) -> None:
+    """Put a git on the PATH that, like 2.29, does not know GIT_CONFIG_GLOBAL."""
+    git = tmp_path / "old" / "git"
+    git.parent.mkdir()
+    git.write_text(f'#!/bin/sh\nunset GIT_CONFIG_GLOBAL\nexec {shutil.which("git")} "$@"\n')
+    git.chmod(0o700)
+    git.with_name(".gitconfig").write_text("[transfer]\nhideRefs = refs/heads\n")
+    old = Work(work.path, work.environment | {"HOME": str(git.parent)})
+    old.git(f"--exec-path={git.parent}", "push", "ssb", "trunk")
+    assert "refs/heads/trunk" in old.git(f"--exec-path={git.parent}", "ls-remote", "ssb")
 
 
 def test_clones_start_on_the_branch_of_the_pusher(work: Work) -> None:

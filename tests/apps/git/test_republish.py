@@ -228,7 +228,8 @@ def test_a_former_owners_messages_cannot_be_replaced(start_peer: Any, tmp_path: 
     meet(founder, heir)
     heirs.git("clone", url, ".")
     founder.stop()
-    lichen_git(heirs, "republish")
+    for _ in range(2):  # also if nothing is left to publish
+        assert b"still needs the messages" in heirs.run("lichen", "git", "republish").stderr
     meet(heir, mirror)
 
     def is_advised() -> bool:

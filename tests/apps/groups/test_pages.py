@@ -164,7 +164,7 @@ def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
         count = len(site.own_messages())
         question = await say(site, path, "Thank you, @Anna and @Zoe")
         assert "This is not sent yet." in question.text
-        assert "You know nobody called" in question.text
+        assert "Not recognised as a mention:" in question.text
         assert len(site.own_messages()) == count
         sent = await say(site, path, "Thank you, @Anna", **{"who Anna": anna.id})
         assert sent.status_code == 303

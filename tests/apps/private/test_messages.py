@@ -105,7 +105,7 @@ def test_names_become_mentions_within_the_sealed_text(visit: Visit, writer: Any,
         await site.call("social.follow", {"id": bert.id})
         look = await site.post(path_of(anna.id), {"text": "@Bert @Zoe", "act": "preview"})
         assert "You mention <bdi>Bert</bdi>." in look.text
-        assert "You know nobody called <bdi>@Zoe</bdi>." in look.text
+        assert "Not recognised as a mention: <bdi>@Zoe</bdi>." in look.text
 
     visit(scene)
 

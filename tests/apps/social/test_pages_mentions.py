@@ -30,7 +30,7 @@ def test_the_preview_says_who_is_named_and_who_is_not(visit: Visit, writer: Any)
         page = (await site.post("/write", fields)).text
         assert re.search(rf'<a [^>]*href="/people/{segment_of(anna.id)}"[^>]*>@Anna</a>', page)
         assert "You mention <a" in page
-        assert "You know nobody called <bdi>@Zoe</bdi>" in page
+        assert "Not recognised as a mention: <bdi>@Zoe</bdi>" in page
         assert 'type="radio"' not in page
         assert ">\n@Anna and @&lt;b&gt;Zoe @Zoe</textarea>" in page, "what is typed stays"
 
@@ -49,7 +49,8 @@ def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) 
         assert question.status_code == 200
         assert posts(site) == []
         assert "This is not published yet." in question.text
-        assert question.text.count(" autofocus") == 1
+        # A dialog in a template takes the focus only when it opens.
+        assert re.sub(r"(?s)<template.*?</template>", "", question.text).count(" autofocus") == 1
         assert " checked" not in question.text
         assert ">\nhi @Anna &#34;A&#34;</textarea>" in question.text
         assert f'name="answers" value="{root}"' in question.text

@@ -27,7 +27,7 @@ from msgspec.structs import replace
 
 from lichen.apps.activity import rules
 from lichen.apps.activity.events import Event, EventIndex, received_no_of
-from lichen.apps.activity.rules import FOLLOWED, GATHERING, UPDATE, Concern, Interests
+from lichen.apps.activity.rules import FOLLOW, FOLLOWED, GATHERING, UPDATE, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.apps.activity.updates import newest_number, updates_of
 from lichen.feed.content import contact_of
@@ -114,7 +114,7 @@ class _Basis(msgspec.Struct, frozen=True):
 
     def filters(self) -> object:
         """Return the inputs that decide which messages are left out; follows are not among them."""
-        return self.network.hidden, self.network.choices, self.cuts
+        return self.network.hidden, self.network.choices, self.network.successors, self.cuts
 
 
 class _OwnFeed:
@@ -322,6 +322,9 @@ def event_of(stored: Stored, interests: Interests, network: SocialNetwork) -> Ev
         return None
     concern = rules.concern_of(row.key, row.content, row.received_ms, interests)
     if concern is None or network.cause_of(row.author, row.content, concern.thread):
+        return None
+    # After a move that the owner has accepted, the old key's follow would look like a stranger's.
+    if concern.kind == FOLLOW and row.author in network.successors:
         return None
     return Event(
         row.received_no, row.author, believable_ms(row.timestamp, row.received_ms), concern

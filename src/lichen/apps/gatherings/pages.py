@@ -411,7 +411,7 @@ async def save(visit: Visit) -> Answer:
             typed["image"] = await actions.add_picture(peer, upload, is_private=is_private)
         now_ms = visit.now * 1000
         parsed_times, question = await asyncio.to_thread(
-            form_times.read_times, form, visit.words, now_ms
+            form_times.read_times, form, visit.words, now_ms, old
         )
         if question:
             return _show_filled_form(old, origin, typed, digests, obstacle=question)
@@ -429,11 +429,18 @@ async def save(visit: Visit) -> Answer:
 
 
 async def attend(visit: Visit) -> Answer:
-    """Publish whether the owner attends."""
+    """Publish whether the owner attends.
+
+    The field ``saw`` has the start that the page showed. An answer may wait in an outbox for days,
+    and does not count for another time.
+    """
     answer = visit.form.get("answer")
     if answer not in {"yes", "no"}:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    request = Attend(message_in(visit.path["gathering"]) or "", answer == "yes")
+    gathering = await gathering_at(visit)
+    if "saw" in visit.form and visit.form["saw"] != str(gathering.start_ms or ""):
+        raise ApiError("refused", visit.words.gettext("Not sent: this gathering has been moved."))
+    request = Attend(gathering.id, answer == "yes")
     return Moved(path_of((await actions.attend(visit.peer, request)).id))
 
 
@@ -493,7 +500,8 @@ def _show_filled_form(
         "fault": error,
         "question": None if error else obstacle,
     }
-    return Shown("gatherings/form.html", data, 400 if error else 200)
+    template_only = {"shown_times": form_times.shown_times(typed)}
+    return Shown("gatherings/form.html", data, 400 if error else 200, template_only=template_only)
 
 
 async def show_settings(visit: Visit) -> Answer:

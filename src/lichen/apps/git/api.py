@@ -198,6 +198,8 @@ class Republished(msgspec.Struct, frozen=True, rename="camel"):
     """The number of git objects in those updates."""
     is_self_contained: bool
     """The present maintainers' pushes now give a clone the same refs as the team has."""
+    former_owners: list[FeedId]
+    """The earlier owners who have left the team. A clone still needs their messages."""
 
 
 class Usage(msgspec.Struct, frozen=True):
@@ -377,7 +379,7 @@ class HandOver(RepoChange[People]):
     """Returns the result of the change, but publishes nothing."""
 
 
-class Republish(RepoChange[Republished]):
+class Republish(RepoChange[Republished], forbid_unknown_fields=True):
     """Publish in the user's feed what clones need of former maintainers. It moves no ref.
 
     Any maintainer can do this; with a threshold, only the owner.

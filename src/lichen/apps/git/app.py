@@ -81,8 +81,10 @@ async def _is_used(visit: Visit) -> int:
         return 0
     if view.read(peer, True, _ANY_REPO):
         return 1
+    # The private table also has votes and names, whether or not they are about a repository.
     own = """SELECT 1 FROM git_repos WHERE owner = ?1
-        UNION ALL SELECT 1 FROM git_messages WHERE author = ?1 LIMIT 1"""
+        UNION ALL SELECT 1 FROM git_messages
+        WHERE author = ?1 AND type IN ('git-update', 'git-maintainers') LIMIT 1"""
     return int(bool(view.read_both(peer, own, peer.id)) or any(peer.folder().glob("*.git")))
 
 

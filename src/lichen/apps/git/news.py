@@ -358,7 +358,7 @@ def _lost_push_items(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
     lost += [
         (claim, claim.update, mirror.trust.owner, _LATE)
         for claim in resolved.late.values()
-        if claim.author == peer.id
+        if claim.author == peer.id and claim.update not in mirror.lineage[-1].silenced
     ]
     for claim, cause_id, author, sentence in lost:
         if stored := peer.log.get(cause_id):

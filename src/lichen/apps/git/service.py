@@ -118,7 +118,11 @@ async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
     await queries.folded(peer)
     repo = None if request.repo is None else await open_repo(peer, request.repo)
     before = request.before or EVERYTHING
-    for message in await asyncio.to_thread(queries.pushes_of, peer, repo, request.limit, before):
+    silenced = (await open_mirror(peer, repo)).lineage[-1].silenced if repo and repo.group else ()
+    pushes = await asyncio.to_thread(
+        queries.pushes_of, peer, repo, request.limit, before, silenced=silenced
+    )
+    for message in pushes:
         commits_more = message.content.get("commits_more")
         yield api.LoggedPush(
             id=message.key,
@@ -371,6 +375,11 @@ async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
     )
     if push.published and not peer.neighbours():
         push.notes.append(N_("No peer is connected. The push is sent when one connects."))
+    elif push.published:
+        # A connection can be dead without having timed out, and the packs are fetched only later.
+        command = "lichen git sync --replicas 1"
+        note = N_("No copy is confirmed yet. To wait for one: {command}", command=command)
+        push.notes.append(note)
     unmerged = encode_phrases(unmerged_warnings(peer, await open_mirror(peer, push.mirror.repo)))
     return api.Pushed(push.published, push.reported, encode_phrases(push.notes), unmerged)
 

@@ -1,7 +1,7 @@
 """The items that private conversations add to Activity: mentions, replies and requests.
 
 Activity is the owner's list of notifications, and calls ``items`` often. A *request* is a message
-from somebody whom the owner does not know (``peer.known``), in a conversation in which the owner
+from somebody who is not among the owner's ``correspondents``, in a conversation in which the owner
 has not written. There is one item for each such author in each conversation, with the number of
 their messages. Anybody can send requests, so there may be thousands, and their items are cached.
 """
@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.mention_news import chat_mentions
 from lichen.appkit.private_posts import shown_types
+from lichen.appkit.readers import correspondents
 from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.queries import basis_of, read_to
 from lichen.apps.private.rules import others_of
@@ -55,13 +56,17 @@ async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
         replace(mention, is_read=mention.received_no <= read_to_by_people[mention.people])
         for mention in mentions
     )
-    return [*await asyncio.to_thread(cached, peer, _request_items, basis_of(peer)), *marked]
+    requests = await asyncio.to_thread(
+        lambda: cached(peer, _request_items, basis_of(peer), correspondents(peer))
+    )
+    return [*requests, *marked]
 
 
 def _request_items(peer: Peer) -> list[ActivityItem]:
     """Return the items of requests. ``cached`` calls this again when the conversations change."""
     own_ids = peer.private.own_ids
-    parameters = shown_types(peer), as_marks(peer.known().union(own_ids)), as_marks(own_ids)
+    known = correspondents(peer).union(own_ids)
+    parameters = shown_types(peer), as_marks(known), as_marks(own_ids)
     raw_rows = peer.private.views.read(_REQUESTS, parameters)
     rows = {int(str(no)): (str(people), int(str(count))) for no, people, count in raw_rows if count}
     # One new message must not have the messages of all other requests read again.

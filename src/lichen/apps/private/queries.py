@@ -29,6 +29,7 @@ import orjson
 
 from lichen.appkit.chat_marks import mark_of_conversation
 from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
+from lichen.appkit.readers import correspondents
 from lichen.apps.private.cutoff import old_until
 from lichen.apps.private.rules import (
     NETWORK_BEGAN_MS,
@@ -183,7 +184,7 @@ def summaries(peer: Peer, *, with_requests: bool = False) -> list[Summary]:
     ``with_requests`` counts requests as unread, and appends the conversations that have only
     requests.
     """
-    known = peer.known().union(peer.private.own_ids)
+    known = correspondents(peer).union(peer.private.own_ids)
     chats = _last_numbers(peer, _CHATS, known)
     requests = _last_numbers(peer, _REQUESTS, known | blocked(peer)) if with_requests else {}
     last_numbers = requests | chats
@@ -233,7 +234,7 @@ def count_unread(peer: Peer) -> int:
     Reading adds no message, so the cache also checks whether the read mark of an unread one has
     moved.
     """
-    basis = (basis_of(peer), peer.known(), blocked(peer), old_until(peer)[0])
+    basis = (basis_of(peer), correspondents(peer), blocked(peer), old_until(peer)[0])
     cached_basis, read_marks = _unread_cache.get(peer, (None, {}))
     if cached_basis != basis or any(
         peer.read_to(mark_id) != read_to_no for mark_id, read_to_no in read_marks.items()
@@ -290,7 +291,7 @@ def _unread_counts(
             orjson.dumps([(id_, read_no) for id_, (_others, read_no) in by_id.items()]).decode(),
             as_marks({*own_ids, *blocked(peer)}),
             with_requests,
-            as_marks(peer.known()),
+            as_marks(correspondents(peer)),
             as_marks(own_ids),
             shown_types(peer),
             old_ms,

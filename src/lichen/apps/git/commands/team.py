@@ -174,15 +174,17 @@ async def republish_command(session: Session, repo: str | None) -> Exit:
     async with session.client() as client:
         republished = await api.Republish(resolve_repo(repo)).call(client)
         names = Names(client)
-        await names.learn(republished.people)
+        await names.learn(republished.former_owners)
     if republished.updates:
-        message = _("Republished the work of {who}. Objects: {count}.")
-        authors = ", ".join(map(names.name, republished.people))
-        count = WORDS.number(republished.objects)
-        session.out.value(republished, message.format(who=authors, count=count))
+        message = _("Republished what the branches and tags need. Objects: {count}.")
+        session.out.value(republished, message.format(count=WORDS.number(republished.objects)))
         session.out.info(_("To wait for a copy: lichen git sync --replicas 1"))
     else:
         session.out.value(republished, _("There is nothing to republish."))
+    if republished.former_owners:
+        message = _("A clone still needs the messages of each former owner: {who}.")
+        owners = ", ".join(map(names.name, republished.former_owners))
+        session.out.warning(message.format(who=owners))
     # The aim is reached if the present maintainers' messages alone give a clone the same refs.
     if republished.is_self_contained:
         return Exit.DONE

@@ -132,12 +132,15 @@ async def show_activity(visit: Visit, mirror: Mirror) -> Answer:
     ``?before=`` is a ``received_no``, a position in this peer's log, below which the list starts.
     """
     before = query_number(visit, "before") or EVERYTHING
-    updates = await asyncio.to_thread(pushes_of, visit.peer, mirror.repo, PAGE_ITEMS + 1, before)
+    history = mirror.lineage[-1]
+    updates = await asyncio.to_thread(
+        pushes_of, visit.peer, mirror.repo, PAGE_ITEMS + 1, before, silenced=history.silenced
+    )
     pushes = [
         {
             "author": message.author,
             "shown_ms": message.shown_ms,
-            "counts": mirror.trust.counts(message),
+            "counts": mirror.trust.counts(message) and message.key not in history.ignored,
             **{name: message.content.get(name) for name in ("refs", "commits", "commits_more")},
         }
         for message in updates[:PAGE_ITEMS]

@@ -19,10 +19,7 @@ from lichen.sdk import ApiError
 from lichen.words import N_
 
 PUSHING_VERSION_MIN = (2, 29)
-"""Earlier versions have no ``proc-receive`` hook, through which the helper gets a push.
-
-The error recommends 2.32, which the guide requires.
-"""
+"""Earlier versions have no ``proc-receive`` hook, through which the helper gets a push."""
 ALLOW_SUBMODULES = "git config --global protocol.ssb.allow always"
 _REMOTES = "refs/remotes/"
 """Where git keeps its *tracking refs*, its copies of each remote's branches."""
@@ -41,10 +38,11 @@ def check_version() -> None:
     """Raise ApiError if git is too old to push. A version that cannot be read passes."""
     version = re.search(r"([0-9]+)\.([0-9]+)[0-9.]*", ask_git("--version"))
     if version and (int(version[1]), int(version[2])) < PUSHING_VERSION_MIN:
+        needed = ".".join(map(str, PUSHING_VERSION_MIN))
         raise ApiError(
             "not-installed",
             N_("Git {version} is too old to push to ssb:// URLs.", version=version[0].rstrip(".")),
-            N_("Install git {version} or newer. Nothing was published.", version="2.32"),
+            N_("Install git {version} or newer. Nothing was published.", version=needed),
         )
 
 

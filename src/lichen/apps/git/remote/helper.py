@@ -258,7 +258,9 @@ def _git_environment() -> dict[str, str]:
         for name, value in os.environ.items()
         if not name.startswith("GIT_") or name == "GIT_EXEC_PATH"
     }
-    return variables | {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+    # Git finds the user's configuration through these two. ``GIT_CONFIG_GLOBAL`` would need 2.32.
+    no_home = dict.fromkeys(("HOME", "XDG_CONFIG_HOME"), os.devnull)
+    return variables | no_home | {"GIT_CONFIG_NOSYSTEM": "1"}
 
 
 def _print(*phrases: object) -> None:

@@ -2,6 +2,9 @@
 
 A commit *contains* another if it is that commit or descends from it. ``refs.py`` asks this for many
 pairs while it decides between pushes. A commit's id fixes its history, so an answer stays true.
+
+Two merge commits are *twins* if they have the same parents and the same tree, as when two
+maintainers merge one pull request while apart. Either has all the work of the other.
 """
 
 import asyncio
@@ -21,6 +24,7 @@ class Ancestry:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._pairs: dict[tuple[str, str], bool] = {}
+        self._twins: dict[tuple[str, str], bool] = {}
         self._loaded: list[dict[str, tuple[int, int]]] = []
         """For each ``load``, a table from its commits to two bit masks; see ``_bits_of``."""
         self._tried: set[frozenset[str]] = set()
@@ -42,6 +46,21 @@ class Ancestry:
             is_contained = await checks.contains(self._path, commit, earlier)
             self._pairs[commit, earlier] = is_contained
         return is_contained
+
+    async def contains_twin(self, commit: str, merge: str) -> bool:
+        """Return whether ``commit`` contains a twin of ``merge``, which it does not contain itself.
+
+        It is False if ``merge`` has only one parent, or if git fails.
+        """
+        if (commit, merge) not in self._twins:
+            options = ("--merges", "--format=%T %P", f"{commit}...{merge}")
+            listing = await run_git(self._path, "rev-list", *options)
+            # Each merge has two lines: "commit ID", and its tree and parents.
+            lines = listing.output.decode().splitlines() if listing.code == 0 else []
+            shapes = dict(zip(lines[::2], lines[1::2], strict=False))
+            shape = shapes.pop(f"commit {merge}", None)
+            self._twins[commit, merge] = shape in shapes.values()
+        return self._twins[commit, merge]
 
     async def load(self, commits: Collection[str]) -> None:
         """Learn all pairs of these commits, unless their history is too large to list."""

@@ -274,12 +274,17 @@ def republish_advice(peer: Peer, mirror: Mirror) -> Phrase:
     return N_("A maintainer can publish what is missing again: {command}", command=command)
 
 
+def former_owners_of(mirror: Mirror) -> list[FeedId]:
+    """Return the earlier owners who have left the team. No republication replaces their lists."""
+    trusts = [history.trust for history in mirror.lineage]
+    return sorted({feed for trust in trusts for feed in trust.owners if feed not in trust.counted})
+
+
 def partial_warnings(
     peer: Peer, mirror: Mirror, partial: dict[FeedId, list[FeedId]]
 ) -> Iterator[Phrase]:
     """Yield what some of ``Answers.partial`` lack, and the remedy."""
-    trusts = [history.trust for history in mirror.lineage]
-    former_owners = {feed for trust in trusts for feed in trust.owners if feed not in trust.counted}
+    former_owners = former_owners_of(mirror)
     for neighbour, authors in [*partial.items()][: queries.SHOWN_MAX]:
         yield N_(
             "{peer} does not pass on all messages and files of {who}. Unless one of them blocks "

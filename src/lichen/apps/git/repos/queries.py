@@ -113,12 +113,16 @@ def get_message(peer: Peer, key: object) -> Message | None:
 
 
 def get_silenced(peer: Peer, key: MsgId) -> Message | None:
-    """Return a private message even if its circle hides it. Never show its text.
+    """Return a private message even if its circle hides it, without the titles of its commits.
 
     A circle hides the later messages of somebody whom it has removed for good, but a maintainer's
-    push may build on their packs.
+    push may build on their packs. Never show any other text of the message.
     """
-    return _decrypted(peer.private.get_silenced(key))
+    message = _decrypted(peer.private.get_silenced(key))
+    if message is None:
+        return None
+    content = message.content | {"commits": [], "commits_more": 0}
+    return msgspec.structs.replace(message, content=content)
 
 
 def _decrypted(opened: Opened | None) -> Message | None:
@@ -318,12 +322,28 @@ def keys_of(
 
 
 def pushes_of(
-    peer: Peer, repo: Repo | None, limit: int = 50, before: int = EVERYTHING
+    peer: Peer,
+    repo: Repo | None,
+    limit: int = 50,
+    before: int = EVERYTHING,
+    *,
+    silenced: Iterable[MsgId] = (),
 ) -> list[Message]:
     """Return the updates with refs of one repository, or with None of all; last received first.
 
-    Echoes are left out: they only repeat refs for older programs.
+    Echoes are left out: they only repeat refs for older programs. The updates of
+    ``History.silenced`` are in no view. Pass them as ``silenced``, since warnings name them.
     """
+
+    def is_push(message: Message) -> bool:
+        return bool(message.content.get("refs")) and not is_echo(message.content)
+
+    silenced_pushes = [
+        message
+        for key in silenced
+        if (message := get_silenced(peer, key)) and is_push(message)
+        if message.received_no < before and not is_blocked(peer, message.author)
+    ]
     sql = (
         "SELECT received_no, key, repo FROM git_messages WHERE repo = ?1 AND type = 'git-update'"
         " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
@@ -338,12 +358,8 @@ def pushes_of(
             before = int(str(received_no))
             target = repo or get_repo(peer, target_id)
             if target and not is_blocked(peer, target.owner):
-                pushes += [
-                    message
-                    for message in messages_in(peer, target, [key])
-                    if message.content.get("refs") and not is_echo(message.content)
-                ]
-    return pushes[:limit]
+                pushes += filter(is_push, messages_in(peer, target, [key]))
+    return sorted([*pushes, *silenced_pushes], key=lambda push: -push.received_no)[:limit]
 
 
 class _Teams:

@@ -51,11 +51,15 @@ class History(msgspec.Struct, frozen=True):
 
     That includes maintainers' updates that a private circle hides.
     """
+    silenced: set[MsgId]
+    """Updates that a private circle hides after their author's removal for good.
+
+    A history has only those that this peer had applied before, or that other pushes build on.
+    """
     ignored: set[MsgId]
     """Updates that do not count, whoever wrote them.
 
-    A private circle hides them after their author's removal for good, or they are proposals made
-    under a list of maintainers that is not here.
+    They are ``silenced``, or are proposals made under a list of maintainers that is not here.
     """
     unreadable: set[MsgId]
     """Updates that a circle hides, or that build on such packs.
@@ -143,6 +147,7 @@ def history_of(
         clocks=clocks,
         claims=claims,
         late=late,
+        silenced={update.key for update in ordered if update.key in silenced},
         ignored=ignored,
         unreadable=unreadable,
         republication=republication,
@@ -346,7 +351,9 @@ class RefResolver:
                 resolved.chosen.pop(name, None)
                 deleted.add(name)
             resolved.conflicts += [
-                Conflict(rules.conflict_ref(other), ranked[0], other) for other in ranked[1:]
+                Conflict(rules.conflict_ref(other), ranked[0], other)
+                for other in ranked[1:]
+                if not await self._includes(ranked[0], other)
             ]
         for update in history.updates:
             # ``had_head``: with a threshold, only the owner sets the default branch.
@@ -488,7 +495,11 @@ class RefResolver:
         return late
 
     async def _includes(self, claim: Claim, other: Claim) -> bool:
-        """Return whether ``claim`` has the commits of ``other``. A tag has only itself."""
-        if claim.name.startswith(HEADS) and other.name.startswith(HEADS):
-            return await self._ancestry.contains(str(claim.sha), str(other.sha))
-        return claim == other
+        """Return whether ``claim`` has the work of ``other``: its commits, or the same merge.
+
+        A tag has only itself.
+        """
+        if not (claim.name.startswith(HEADS) and other.name.startswith(HEADS)):
+            return claim == other
+        shas = str(claim.sha), str(other.sha)
+        return await self._ancestry.contains(*shas) or await self._ancestry.contains_twin(*shas)

@@ -10,7 +10,7 @@ of git objects). Its ``lineage`` has the histories of a fork's upstreams, and la
 texts for users, a mirror is a peer that replicates feeds for others. A ref is *behind* if a newer
 push to it lacks objects. A *republication* is a maintainer's message that replaces former
 maintainers' messages and packs. A push is *late* if its author did not know of a change of the team
-that makes it a mere proposal.
+that makes it a mere proposal, or if its private circle has *silenced* (hidden) it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -183,21 +183,33 @@ def _conflict_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             )
         if conflict.other.author == peer.id and conflict.ref.startswith(HEADS):
             yield N_(
-                "That push is yours. git pull --rebase drops its commits from your branch. To get "
-                "them back: {command}",
+                "That push is yours. If your branch has its commits, git pull --rebase drops them. "
+                "To merge it: {command}",
                 command=f"git merge {conflict.other.sha}",
             )
 
 
 def _late_push_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     for ref, claim in list(mirror.resolved.late.items())[:SHOWN_MAX]:
-        yield N_(
-            "{who} pushed to {name} without knowing that the team had changed. That push does not "
-            "count, and is kept as {kept}.",
-            who=name_people(peer, claim.author),
-            name=claim.name.split("/", 2)[-1],
-            kept=ref,
-        )
+        who = name_people(peer, claim.author)
+        name = claim.name.split("/", 2)[-1]
+        if claim.update in mirror.lineage[-1].silenced:
+            yield N_(
+                "{who} was shut out of the circle before the steward had received their push to "
+                "{name}. That push does not count. It is kept here as {kept}, but others may not "
+                "have it.",
+                who=who,
+                name=name,
+                kept=ref,
+            )
+        else:
+            yield N_(
+                "{who} pushed to {name} without knowing that the team had changed. That push does "
+                "not count, and is kept as {kept}.",
+                who=who,
+                name=name,
+                kept=ref,
+            )
         if peer.id == mirror.trust.owner and claim.author not in mirror.trust.counted:
             command = f"lichen git who --cancel-from {claim.update[:9]}"
             yield N_("Fetch it and push it yourself, or reject it: {command}", command=command)

@@ -38,7 +38,7 @@ from lichen.apps.git.team.effects import Effects, compare, describe
 from lichen.apps.git.team.readers import can_write, roles_of
 from lichen.apps.git.team.rules import Change, Team, Trust
 from lichen.apps.git.viewer.releases import releases_folded
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
@@ -145,7 +145,9 @@ async def cancel_limits(peer: Peer, repo: Repo, texts: Iterable[str]) -> dict[Fe
         # The id may have been copied in a shortened form that ends in "…".
         id_prefix = "%" + clean_line(text, 60).removeprefix("%").partition("…")[0]
         keys = await peer.ids_with_prefix(id_prefix, "msg") if len(id_prefix) > 1 else []
-        messages = filter(None, (queries.get_message(peer, key) for key in keys))
+        # A push that the circle hides is still offered as a proposal, until the owner cancels it.
+        read_message = queries.get_silenced if repo.group else queries.get_message
+        messages = filter(None, (read_message(peer, MsgId(key)) for key in keys))
         messages_here = [message for message in messages if queries.belongs(repo, message)]
         if len(messages_here) != 1:
             problem = N_("No single push begins with {id}.", id=id_prefix)

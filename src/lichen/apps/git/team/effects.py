@@ -194,11 +194,8 @@ def _describe_issues(effects: Effects) -> Iterator[Phrase]:
 def _describe_what_counts(peer: Peer, effects: Effects) -> Iterator[Phrase]:
     """Name each leaver's last push that still counts, and a new threshold with its start."""
     trust = effects.after.trust
-    pushes = [
-        update
-        for update in effects.after.lineage[-1].updates
-        if update.refs and trust.counts(update)
-    ]
+    history = effects.after.lineage[-1]
+    pushes = [update for update in history.updates if update.refs and history.counts_update(update)]
     for feed in effects.leavers:
         who = name_people(peer, feed)
         if last := _last_push_by(pushes, [feed]):

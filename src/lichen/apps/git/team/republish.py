@@ -25,7 +25,7 @@ from lichen.apps.git.content import HEADS, MaintainerList, Refs, Repo, Update, c
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.remote.actions import publish_republication, push_lock
 from lichen.apps.git.repos import checks, queries
-from lichen.apps.git.repos.copies import republish_advice
+from lichen.apps.git.repos.copies import former_owners_of, republish_advice
 from lichen.apps.git.repos.mirror import Mirror, preview_mirror
 from lichen.apps.git.repos.plain_clone import (
     all_outsiders,
@@ -56,11 +56,19 @@ async def republish(peer: Peer, repo: Repo) -> Republished:
             mirror = await _common_mirror(peer, repo)
             _check_may_republish(peer, mirror)
             outsiders = all_outsiders(mirror)
-            if await is_self_contained(peer, mirror):
-                return Republished(outsiders, [], 0, is_self_contained=True)
-            update_ids, object_count = await _publish_missing(peer, mirror)
-            is_done = await is_self_contained(peer, await _common_mirror(peer, repo))
-            return Republished(outsiders, update_ids, object_count, is_self_contained=is_done)
+            update_ids: list[MsgId] = []
+            object_count = 0
+            is_done = await is_self_contained(peer, mirror)
+            if not is_done:
+                update_ids, object_count = await _publish_missing(peer, mirror)
+                is_done = await is_self_contained(peer, await _common_mirror(peer, repo))
+            return Republished(
+                people=outsiders,
+                updates=update_ids,
+                objects=object_count,
+                is_self_contained=is_done,
+                former_owners=former_owners_of(mirror),
+            )
 
     return await finish(run())
 

@@ -295,9 +295,15 @@ async def write_in_thread(visit: Visit) -> Answer:
     """Carry out a form on the page of a thread."""
     group, chat = await _chat_at(visit)
     thread = message_at(visit, "thread")
-    outcome = await chat.submit(
-        lambda request: actions.prepare(visit.peer, group, replace(request, root=thread))
-    )
+
+    async def prepare(request: PrivatePostRequest) -> Prepared:
+        root = await asyncio.to_thread(chat.find, thread)
+        # The whole chat shows no threads. Only the quote says there which question or gathering a
+        # comment is about, and makes it a reply of which that one's author is told.
+        quote = request.quote or (thread if root and root.entry else None)
+        return await actions.prepare(visit.peer, group, replace(request, root=thread, quote=quote))
+
+    outcome = await chat.submit(prepare)
     return await _show_thread(chat, group, outcome) if isinstance(outcome, Form) else outcome
 
 

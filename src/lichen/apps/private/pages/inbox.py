@@ -93,7 +93,8 @@ async def show_all(visit: Visit) -> Answer:
         "next_first": end if end < len(rows) else None,
         "faces": await peer.faces(people, is_private=True),
     }
-    return Shown("private/all.html", data)
+    old_ids = await asyncio.to_thread(old_identities, peer, people)
+    return Shown("private/all.html", data, template_only={"old_identities": old_ids})
 
 
 def _conversation_rows(

@@ -9,10 +9,11 @@ The ``watch_`` functions are queries that an open page repeats, to learn that it
 
 import asyncio
 
+from lichen.appkit.readers import moved_among
 from lichen.apps.social.api import AnswerMove, ListMoves
 from lichen.apps.social.moves import answer_move, list_moves
 from lichen.feed.refs import is_feed_id
-from lichen.sdk import FeedId, JsonValue, Succession, network_of
+from lichen.sdk import FeedId, JsonValue, Peer, Succession, network_of
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, feed_at, segment_of
 
 ACCEPTERS_MAX = 3
@@ -35,6 +36,28 @@ async def moves_part(visit: Visit, feed: FeedId) -> tuple[dict[str, object], set
         "has_successor": feed in network.successors,
     }
     return data, movers.union(*(claim.accepted_by[:ACCEPTERS_MAX] for claim in claims))
+
+
+async def accepted_part(visit: Visit, movers: set[FeedId]) -> dict[str, object]:
+    """Return further data of that template, which is private and so not for scripts.
+
+    ``accepted`` maps each of ``movers`` whose move the owner has accepted to their newest id, and
+    ``still_sharing`` has the old keys among them that can read something of the owner's.
+    """
+    peer = visit.peer
+    accepted = {} if visit.is_twin else await asyncio.to_thread(moved_among, peer, movers)
+    still_sharing = [old for old in accepted if await _is_sharing(peer, old)]
+    return {"accepted": accepted, "still_sharing": still_sharing}
+
+
+async def _is_sharing(peer: Peer, old: FeedId) -> bool:
+    """Return whether an old key is in one of the owner's groups, accounts or repositories."""
+    groups = await asyncio.to_thread(peer.groups.all)
+    # A group's ties outlast a removal for good, so its readers decide.
+    if any(old in group.readers and not group.is_left for group in groups):
+        return True
+    ties = await peer.storage.limit.ties_of(old)
+    return any(tie.kind in {"account", "repository"} for tie in ties)
 
 
 async def send_answer(visit: Visit) -> Answer:

@@ -34,7 +34,7 @@ from lichen.apps.social.api import (
 )
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.moves import moves_part
+from lichen.apps.social.pages.moves import accepted_part, moves_part
 from lichen.apps.social.pages.neighbours import fellow_members, member_path, private_circles
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
@@ -166,7 +166,11 @@ async def show_profile(visit: Visit) -> Answer:
             "is_first": before is None,
             "faces": await visit.peer.faces(feeds, is_private=False),
         },
-        template_only={"replaced": replaced, "old_identities": replaced.keys()},
+        template_only={
+            "replaced": replaced,
+            "old_identities": replaced.keys(),
+            **await accepted_part(visit, movers),
+        },
     )
 
 

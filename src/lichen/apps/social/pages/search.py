@@ -20,6 +20,7 @@ private messages and the members of those circles.
 
 import asyncio
 import re
+from collections.abc import Container
 from contextlib import suppress
 from urllib.parse import quote
 
@@ -145,10 +146,20 @@ async def show_search(visit: Visit) -> Answer:
         # The author of a private match is shown with the name that they have in its circle.
         authors = {entry.key: entry.author for entry in entries if entry.is_private}
         faces = await private_faces(visit.peer, authors)
-        template_only: dict[str, object] = {"private_faces": faces, "old_identities": old_ids}
+        template_only: dict[str, object] = {
+            "private_faces": faces,
+            "old_identities": old_ids,
+            "skips_public": not visit.has_public_network and await _has_public_texts(visit),
+        }
         return Shown("social/search.html", data, template_only=template_only)
     template_only = {"chat": chat, "old_identities": old_ids}
     return Shown("social/search.html", data, is_private=True, template_only=template_only)
+
+
+async def _has_public_texts(visit: Visit) -> bool:
+    """Return whether the public index has anything that a search could find."""
+    sql = "SELECT 1 FROM search_times LIMIT 1"
+    return bool(await asyncio.to_thread(visit.peer.views.read, sql))
 
 
 def direct_path(query: str) -> str | None:
@@ -278,18 +289,28 @@ async def _prefix_matches(visit: Visit, query: str) -> dict[str, object]:
         return {}
     if not visit.has_public_network:
         return {"members": await _members(visit, query)}
+    people = await _people_called(visit, query)
     return {
-        "people": await _people_called(visit, query),
+        "people": people,
+        # What people are called in a circle is private, so no script gets it.
+        "members": [] if visit.is_twin else await _members(visit, query, listed=people),
         "channels": await asyncio.to_thread(channels_beginning, visit.peer, query),
         "messages": await _ids_with_prefix(visit, query, "msg"),
     }
 
 
-async def _members(visit: Visit, query: str) -> list[dict[str, object]]:
-    """Return the matching members of each circle, with the faces that they have there."""
+async def _members(
+    visit: Visit, query: str, listed: Container[FeedId] = ()
+) -> list[dict[str, object]]:
+    """Return the matching members of each circle, with the faces that they have there.
+
+    Those who are already ``listed`` on the page are left out.
+    """
     by_circle: list[dict[str, object]] = []
     for circle, feeds in await asyncio.to_thread(members_matching, visit.peer, query):
-        first_feeds = feeds[:PEOPLE_SHOWN]
+        first_feeds = [feed for feed in feeds if feed not in listed][:PEOPLE_SHOWN]
+        if not first_feeds:
+            continue
         faces = await visit.peer.faces(first_feeds, circle=circle)
         by_circle.append({"circle": circle, "feeds": first_feeds, "faces": faces})
     return by_circle

@@ -86,9 +86,7 @@ HOSTED_WORDS = Tip(
     N_("Write down your recovery words, in case your phone is lost."),
     can_end=False,
 )
-BEEPS = Tip(
-    "beeps", "wifi", "/settings#lan", N_("Let your circle find this computer on any Wi-Fi?")
-)
+BEEPS = Tip("beeps", "wifi", "/settings#lan", N_("Let your circle find you on any Wi-Fi?"))
 """A question with its own form. It is not in ``TIPS``, since only an answer dismisses it."""
 TIPS = {
     tip.name: tip
@@ -100,6 +98,8 @@ PUBLIC = (MEET, NAME, PICTURE)
 """These lead to public messages."""
 NOT_ON_ANDROID = (PHONE, MENU, NOTIFY)
 """A peer on a phone has no menu entry, and its own browser shows no notifications."""
+FOR_KEEPING = (WORDS, START, PHONE, MENU)
+"""These make sense only for an identity that is kept, unlike that of a demo."""
 URGENT = (LINK, WORDS)
 """These do not wait for ``PAUSE_S``."""
 _WARNINGS = {tip.name for tip in (LINK, WORDS, HOSTED_WORDS, BEEPS)}
@@ -294,6 +294,11 @@ async def dismiss_tip(visit: Visit) -> Answer:
         # Forget only this link, so that the tip can appear for another.
         visit.peer.set_note(HELD_LINK, None)
     else:
-        visit.peer.set_note(f"tip-{tip.name}", True)
+        end_tip(visit.peer, tip)
     visit.peer.set_note(DISMISSED_AT, visit.now)
     return Moved("/")
+
+
+def end_tip(peer: Peer, tip: Tip) -> None:
+    """Never show a tip again. ``peer`` is that of this app, since each app has its own notes."""
+    peer.set_note(f"tip-{tip.name}", True)
