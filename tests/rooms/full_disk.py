@@ -41,7 +41,7 @@ def new_server(kind: str) -> LichenRoom:
     return LichenRoom(FOLDER / "server", kind, mode="restricted", home=DISK / kind)
 
 
-def command(server: LichenRoom, *words: str) -> subprocess.CompletedProcess[str]:
+def command(server: LichenRoom | LichenPeer, *words: str) -> subprocess.CompletedProcess[str]:
     line = [sys.executable, "-m", "lichen", *words, "--home", str(server.home)]
     return subprocess.run(line, capture_output=True, text=True, timeout=60, check=False)
 
@@ -76,8 +76,13 @@ def live_as_room(end: Callable[[LichenRoom], object], fill: Callable[[], None]) 
         for member in members:
             assert command(room, "room", "add", member.id).returncode == 0
         wait_until(lambda: len(room.logged()) == 2)
+        invite = room.invite()[-64:]
         fill()
         wait_until(lambda: health_status(room) == 503)
+        if fill is fill_bytes:
+            with room.browser() as browser:
+                claim = browser.post("/invite/consume", json={"id": Caller().id, "invite": invite})
+            assert (claim.status_code, "Try again later" in claim.text) == (503, True), claim.text
         health = command(room, "health")
         assert (health.returncode, health.stdout) == (1, "failing\n"), health
         assert "disk full" in health.stderr
@@ -173,17 +178,133 @@ def delete_from_pub(*, is_running: bool) -> None:
             reserve.rename(pub.home / "aside")
             if is_running:
                 wait_until(lambda: reserve.exists() and reserve.stat().st_size == 4 << 20)
-                reserve.write_bytes(b"")
-            fill_bytes()
-            refused = command(pub, "pub", "delete", spammer.feed, "--yes")
-            assert "disk full" in refused.stderr, refused
-            (pub.home / "aside").rename(reserve)
+                reserve.write_bytes(b"")  # the space of its write-ahead logs is enough
+            else:
+                fill_bytes()
+                refused = command(pub, "pub", "delete", spammer.feed, "--yes")
+                assert "disk full" in refused.stderr, refused
+                (pub.home / "aside").rename(reserve)
             fill_bytes()
             deleted = command(pub, "pub", "delete", spammer.feed, "--yes")
             assert (deleted.returncode, "messages 200 " in deleted.stdout) == (0, True), deleted
             assert command(pub, "blob", "has", picture).returncode == 4
     finally:
         spammer.kill()
+
+
+def ban_from_full_pub(*, is_running: bool) -> None:
+    """Fill the disk again before each step, as the members of a running pub do."""
+    spammer = LichenPeer(FOLDER / "spammer")
+    removed = Caller().id
+    banned_on_page = Caller().id
+    try:
+        with new_server("pub") as pub, pub.browser() as browser:
+            for member in (spammer.start().feed, removed):
+                assert command(pub, "pub", "add", member).returncode == 0
+            wait_until(lambda: pub.metric("messages") == 3)
+            spammer.publish_many([{"type": "post", "text": "spam"}] * 20)
+            spammer.connect(pub.address)
+            wait_until(lambda: pub.metric("messages") == 23)
+            if not is_running:
+                pub.stop()
+            for words in (("remove", removed), ("ban", spammer.feed), ("admin",)):
+                fill_bytes()
+                done = command(pub, "pub", *words)
+                assert done.returncode == 0, done
+            if is_running:
+                fill_bytes()
+                reserve_bytes = (pub.home / "reserve").stat().st_size
+                assert browser.post("/login", data={"token": "0" * 64}).status_code == 403
+                assert (pub.home / "reserve").stat().st_size == reserve_bytes
+                browser.post("/login", data={"token": done.stdout.strip()[-64:]}).raise_for_status()
+                fill_bytes()
+                browser.post("/admin/bans", data={"id": banned_on_page}).raise_for_status()
+            fill_bytes()
+            deleted = command(pub, "pub", "delete", spammer.feed, "--yes")
+            assert (deleted.returncode, "messages 20 " in deleted.stdout) == (0, True), deleted
+    finally:
+        spammer.kill()
+
+
+def flood(sender: LichenPeer, count: int) -> None:
+    for _ in range(count // 100):  # more would not fit in one call
+        sender.publish_many([{"type": "post", "text": "x" * 3500}] * 100)
+
+
+def delete_flood(*, is_running: bool) -> None:
+    """Messages alone fill the disk. Another member has too many for a compaction to fit."""
+    ana = LichenPeer(FOLDER / "ana")
+    spammer = LichenPeer(FOLDER / "spammer")
+    try:
+        with new_server("pub") as pub:
+            for member in (ana, spammer):
+                assert command(pub, "pub", "add", member.start().feed).returncode == 0
+            wait_until(lambda: pub.metric("messages") == 3)
+            ana.connect(pub.address)
+            for sent in range(100, 900, 100):
+                flood(ana, 100)
+                wait_until(lambda sent=sent: pub.metric("messages") == 3 + sent)
+            flood(spammer, 400)
+            spammer.connect(pub.address)
+            wait_until(lambda: pub.metric("messages") == 1203)
+            flood(spammer, 2000)
+            wait_until(lambda: "cannot write" in command(pub, "status").stdout)
+            if not is_running:
+                pub.stop()
+            for words in (("ban", spammer.feed), ("delete", spammer.feed, "--yes")):
+                done = command(pub, "pub", *words)
+                assert done.returncode == 0, done
+            if not is_running:
+                pub.start()
+                ana.connect(pub.address)
+            wait_until(lambda: pub.metric("messages") == 804)
+            flood(ana, 100)
+            wait_until(lambda: pub.metric("messages") == 904)
+            wait_until(lambda: health_status(pub) == 200)
+            assert (pub.home / "reserve").stat().st_size == 4 << 20
+    finally:
+        ana.kill()
+        spammer.kill()
+
+
+def remove_from_full_peer() -> None:
+    """A peer has no reserve, and another program has taken the last space."""
+    ana = LichenPeer(DISK / "ana")
+    spammer = LichenPeer(FOLDER / "spammer")
+    try:
+        ana.start().follow(spammer.start().feed)
+        ana.connect(spammer.address)
+        for sent in range(100, 1600, 100):
+            flood(spammer, 100)
+            ana.wait_for({spammer.feed: sent})
+        fill_bytes()
+        removed = command(ana, "block", spammer.feed, "--remove", "--yes")
+        assert removed.returncode == 0, removed
+        assert shutil.disk_usage(DISK).free > 5 << 20
+        assert command(ana, "post", "Space again").returncode == 0
+    finally:
+        ana.kill()
+        spammer.kill()
+
+
+def join_filling_pub() -> None:
+    """The claim of an invite still fits on the disk, and the follow does not."""
+    newcomer = Caller().id
+    with new_server("pub") as pub, pub.browser() as browser, pub.book() as book:
+        wait_until(lambda: pub.metric("messages") == 1)
+        invite = book.invites.create(pub.feed)
+        # After a checkpoint, SQLite writes its log from the start, into space that it has already.
+        book.settings.put("padding", "x" * (1 << 20))
+        with closing(apsw.Connection(str(pub.home / "pub.db"))) as db:
+            db.set_busy_timeout(60_000)
+            db.execute("PRAGMA wal_checkpoint(RESTART)").fetchall()
+        fill_bytes()
+        claim = browser.post("/invite/consume", json={"id": newcomer, "invite": invite})
+        assert (claim.status_code, pub.metric("messages")) == (200, 1), claim.text
+        wait_until(lambda: "Nothing was written" in command(pub, "health").stderr)
+        assert "publish it again" not in command(pub, "health").stderr
+        make_space()
+        wait_until(lambda: pub.metric("messages") == 2)
 
 
 LIVES: dict[str, Callable[[], None]] = {
@@ -194,6 +315,12 @@ LIVES: dict[str, Callable[[], None]] = {
     "pub": live_as_pub,
     "deleting_pub": lambda: delete_from_pub(is_running=True),
     "deleting_stopped_pub": lambda: delete_from_pub(is_running=False),
+    "banning_pub": lambda: ban_from_full_pub(is_running=True),
+    "banning_stopped_pub": lambda: ban_from_full_pub(is_running=False),
+    "joining_pub": join_filling_pub,
+    "flooded_pub": lambda: delete_flood(is_running=True),
+    "flooded_stopped_pub": lambda: delete_flood(is_running=False),
+    "removing_peer": remove_from_full_peer,
 }
 LIVES[sys.argv[2]]()
 sys.stdout.write("lived\n")

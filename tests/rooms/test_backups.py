@@ -141,6 +141,15 @@ def test_a_restored_pub_signs_nothing_until_publishing_is_allowed(tmp_path: Path
         wait_until(lambda: browser.get("/health").status_code == 503)
         (problem,) = json.loads(run_command(pub.home, "health", "--json").stdout)["problems"]
         assert f"lichen allow-publishing --home {pub.home}" in problem["words"]
+        assert "let members connect" in problem["words"]
+        assert run_command(pub.home, "health").stderr.count("allow-publishing") == 1
+        for command in ("status", "doctor"):
+            ended = run_command(pub.home, command)
+            printed = " ".join((ended.stdout + ended.stderr).split())
+            assert "The pub signs nothing until you confirm." in printed
+            assert "let members connect" in printed
+            assert "page Publishing" not in printed
+        assert "publishes changes" in run_command(pub.home, "pub", "status").stderr
         run(pub.home, "pub", "add", member)
         wait_until(lambda: "joined" in pub.printed)  # the pub has seen both changes
         assert pub.metric("messages") == 1
@@ -150,3 +159,25 @@ def test_a_restored_pub_signs_nothing_until_publishing_is_allowed(tmp_path: Path
         contents = [message["value"]["content"] for message in run(pub.home, "log")[1:]]
     blocking = {content["contact"]: content["blocking"] for content in contents}
     assert blocking == {banned: True, member: False}
+
+
+def restore_without_database(pub: LichenRoom, backup: Path) -> None:
+    """Replace a stopped pub's folder by a backup as version 0.5.0 makes it."""
+    (pub.home / "pub.db").unlink()
+    run(pub.home, "backup", backup, "--with-secret")
+    shutil.rmtree(pub.home)
+    run(pub.home, "restore", backup)
+
+
+def test_a_database_that_was_not_in_the_backup_is_to_be_checked(tmp_path: Path) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        pub.stop()
+    copy = (pub.home / "pub.db").read_bytes()
+    restore_without_database(pub, tmp_path / "backup")
+    with pytest.raises(PeerError, match="put your copy of that file"):
+        pub.start()
+    (pub.home / "pub.db").write_bytes(copy)
+    with pub:
+        wait_until(lambda: "allow-publishing" in pub.printed)
+        assert "no privacy mode, roles or quotas" in pub.printed
+        assert "no privacy mode, roles" in run_command(pub.home, "pub", "members").stderr

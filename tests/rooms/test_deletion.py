@@ -286,3 +286,15 @@ def test_a_repeated_deletion_says_that_there_is_nothing(scene: Scene) -> None:
         assert (repeated.returncode, repeated.stdout) == (0, "There is nothing to delete.\n")
         assert ask(pub, "pub", "delete", target, "--yes")["isEmpty"]
     assert [entry["event"] for entry in pub.logged()].count("deleted") == 2
+
+
+def test_files_that_came_back_under_an_earlier_release_are_deleted_again(scene: Scene) -> None:
+    pub, _, spammer, picture, shared = scene
+    (file,) = pub.home.glob(f"blobs/**/{hashlib.sha256(b'spam').hexdigest()[2:]}")
+    ask(pub, "pub", "ban", spammer.feed)
+    ask(pub, "pub", "delete", spammer.feed, "--yes")
+    pub.stop()
+    file.write_bytes(b"spam")  # Lichen 0.5.0 knows no refusals
+    assert has_file(pub, picture)
+    assert ask(pub, "pub", "delete", spammer.feed, "--yes")["files"] == 1
+    assert (has_file(pub, picture), has_file(pub, shared)) == (False, True)

@@ -20,7 +20,8 @@ HELPERS = [str(SCRIPT.parents[1] / folder) for folder in ("js", "support")]
     "life",
     [
         *("stopped_room", "killed_room", "released_room", "room_without_inodes"),
-        *("pub", "deleting_pub", "deleting_stopped_pub"),
+        *("pub", "deleting_pub", "deleting_stopped_pub", "banning_pub", "banning_stopped_pub"),
+        *("joining_pub", "flooded_pub", "flooded_stopped_pub", "removing_peer"),
     ],
 )
 def test_life_on_a_full_disk(tmp_path: Path, life: str) -> None:

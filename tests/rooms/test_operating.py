@@ -9,6 +9,7 @@ import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import apsw
 import pytest
@@ -17,11 +18,22 @@ from commanding import run_command
 from lichen_room import LichenRoom
 from peers import wait_until
 
+from lichen.api.socket_client import running_peer
+from lichen.cli import outdated
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.node.errors import ApiError
+from lichen.node.runtime.home import Home
+from lichen.node.runtime.installation import replaced_error
+from lichen.program.commands import health as health_module
+from lichen.program.commands import pub_delete
 from lichen.program.commands.peer import stop
+from lichen.rooms.database import ServerDatabase
+from lichen.rooms.pub_health import problems_of_peer
+from lichen.rooms.requests import PreviewDelete
+from lichen.store.errors import DISK_FULL, READ_ONLY
 from lichen.store.lock import DirectoryLock, is_locked
+from lichen.store.maintenance.trouble import Trouble
 
 pytestmark = pytest.mark.unix("Windows runs no server")
 
@@ -77,14 +89,13 @@ def test_a_pub_gives_only_advice_that_works_on_a_pub(tmp_path: Path) -> None:
             run_command(pub.home, "post", "hello"),
             run_command(pub.home, "post", "-", stdin="hello"),
         ):
-            assert (ended.returncode, "folder of a pub" in ended.stderr) == (1, True)
+            assert (ended.returncode, "folder of a pub" in ended.stderr) == (6, True)
             assert "run this to publish" not in ended.stderr
         wait_until(lambda: pub.metric("messages") == 1)
         assert "lichen pub delete" in run_command(pub.home, "storage").stderr
         assert "pub admin" in run_command(pub.home, "open").stderr
-        assert (
-            "lichen pub invite" in run_command(pub.home, "invite", "create", "--name", "A").stderr
-        )
+        ended = run_command(pub.home, "invite", "create", "--name", "A")
+        assert (ended.returncode, "lichen pub invite" in ended.stderr) == (6, True)
         assert "lan:" not in run_command(pub.home, "doctor").stdout
         pub.stop()
     for command in ("status", "peers", "doctor"):
@@ -190,3 +201,84 @@ def test_stop_says_that_a_refusing_pub_is_older(
     monkeypatch.setattr("lichen.api.requests.health.Stop.call", refuse_as_released)
     with LichenRoom(tmp_path, "pub") as pub, pytest.raises(ApiError, match="older version"):
         asyncio.run(stop.stop_peer(Session(Output(is_json=False), {"home": pub.home})))
+
+
+@pytest.mark.parametrize(("kind", "typed"), [("room", "pub"), ("pub", "room")])
+def test_the_command_of_the_other_kind_names_the_folder(
+    tmp_path: Path, kind: str, typed: str
+) -> None:
+    ServerDatabase(tmp_path / f"{kind}.db").close()
+    ended = run_command(tmp_path, typed, "members")
+    assert (ended.returncode, f"is the folder of a {kind}." in ended.stderr) == (6, True)
+    assert "--anyway" not in ended.stderr
+
+
+def test_delete_does_not_say_that_pubs_lack_it_if_an_older_one_runs(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def answer_as_released(*_arguments: object) -> None:
+        raise ApiError("failed", "method:lichen,pub,delete is not in list of allowed methods")
+
+    monkeypatch.setattr(PreviewDelete, "call", answer_as_released)
+    with LichenRoom(tmp_path, "pub") as pub:
+        session = Session(Output(is_json=False), {"home": pub.home})
+        with pytest.raises(ApiError, match="this feature yet"):
+            asyncio.run(pub_delete._ask_pub(session, PreviewDelete(Caller().id)))
+
+
+@pytest.mark.parametrize("kind", ["room", "pub"])
+def test_config_lists_only_what_a_server_reads(tmp_path: Path, kind: str) -> None:
+    ServerDatabase(tmp_path / f"{kind}.db").close()
+    lines = run_command(tmp_path, "config", "list", "--json").stdout.splitlines()
+    names = {json.loads(line)["name"] for line in lines}
+    assert {"host", "port"} <= names
+    assert names.isdisjoint({"lan", "pubs", "web_port"})
+    assert ("hops" in names) == (kind == "pub")
+    for words in (("get", "web_port"), ("set", "web_port", "9000")):
+        ended = run_command(tmp_path, "config", *words)
+        assert (ended.returncode, "does not use the setting" in ended.stderr) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("reason", "remedy"), [(DISK_FULL, "Free up space"), (READ_ONLY, "lichen doctor --home")]
+)
+def test_the_remedy_for_the_disk_of_a_pub_concerns_that_pub(
+    tmp_path: Path, reason: str, remedy: str
+) -> None:
+    store = Mock(trouble=Trouble(reason, 0), health=Mock(damage=""), pause=None)
+    service = Mock(store=store, home=Home(tmp_path), context=Mock(loops=Mock(problems=list)))
+    (problem,) = problems_of_peer(service)
+    assert remedy in problem.remedy
+
+
+def test_an_outdated_server_is_restarted_as_a_server(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def find(home: Home) -> ApiError | None:
+        async with running_peer(home) as peer:
+            assert peer is not None
+            return await outdated.find_outdated(peer, home)
+
+    monkeypatch.setattr(outdated, "__version__", "99.0.0")
+    with LichenRoom(tmp_path, "pub") as pub:
+        warning = asyncio.run(find(Home(pub.home)))
+    assert warning is not None
+    failure = replaced_error()
+    outdated.explain(failure, warning)
+    for hint in (warning.hint, failure.hint):
+        assert "restart its service" in hint
+        assert ("lichen stop" in hint, "service install" in hint) == (False, False)
+
+
+def test_health_does_not_advise_ending_a_server_that_may_be_busy(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(health_module, "ANSWER_S_MAX", 0.5)
+    with LichenRoom(tmp_path) as room:
+        os.kill(room.pid, signal.SIGSTOP)
+        try:
+            ended = run_command(room.home, "health")
+        finally:
+            os.kill(room.pid, signal.SIGCONT)
+    assert (ended.returncode, ended.stdout) == (5, "unreachable\n")
+    assert ("may be busy" in ended.stderr, "end its process" in ended.stderr) == (True, False)

@@ -151,6 +151,15 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert (await bea.post(f"{path}/poster", act="revoke")).status_code == 400
 
 
+async def test_a_request_that_comes_after_the_last_answer_is_ticked(at: Any, person: Any) -> None:
+    async with person("ana") as ana, person("bea") as bea, person("eve") as eve:
+        path, link = await hang_poster(at, ana)
+        await bea.ask(link, "Bea")
+        admitted = await ana.post(f"{path}/requests", act="admit", **{"person-1": bea.id})
+        await eve.ask(link, "Eve")
+        assert ticked(await ana.get(admitted.url.raw_path.decode())) == [eve.id]
+
+
 async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> None:
     async with person("ana") as ana, person("bea") as bea, person("eve") as eve:
         path, _link = await hang_poster(at, ana)

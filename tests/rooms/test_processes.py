@@ -76,7 +76,7 @@ def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) ->
     (room.home / "secret").unlink()
     with pytest.raises(ApiError, match="secret file"):
         run(room, "start", *here)
-    with pytest.raises(ApiError, match="another server"):
+    with pytest.raises(ApiError, match="folder of a room"):
         run(LichenRoom(tmp_path, "pub"), "start", "--url", "localhost", *here)
 
 
@@ -136,7 +136,7 @@ def test_url_is_written_as_browsers_do() -> None:
 def test_a_pub_says_that_it_lacks_the_commands_of_apps(tmp_path: Path) -> None:
     with LichenRoom(tmp_path, "pub") as pub:
         ended = run_command(pub.home, "hidden")
-    assert (ended.returncode, "folder of a pub" in ended.stderr) == (1, True)
+    assert (ended.returncode, "folder of a pub" in ended.stderr) == (6, True)
     assert "lichen pub --help" in ended.stderr
 
 

@@ -109,3 +109,17 @@ def test_the_commands_name_the_wait_until_it_is_over(old: LichenRoom) -> None:
         wait_until(lambda: not run_command(old.home, "pub", "status").stderr)
         assert members(old) == [MEMBER]
         assert "is not banned" in run_command(old.home, "pub", "unban", MEMBER).stderr
+
+
+def test_a_moved_pub_without_a_name_signs_none_until_one_is_set(old: LichenRoom) -> None:
+    with old:
+        run_command(old.home, "allow-publishing", SENTENCES["guard"])
+        wait_until(lambda: members(old) == [MEMBER])
+        run_command(old.home, "pub", "set", "--description", "Be kind")
+        wait_until(lambda: "Be kind" in run_command(old.home, "log", "--json").stdout)
+        run_command(old.home, "pub", "set", "--name", "The Mill")
+        wait_until(lambda: old.metric("messages") >= 3)
+        lines = run_command(old.home, "log", "--json").stdout.splitlines()
+    about = {"type": "about", "about": PUB.id, "description": "Be kind"}
+    contents = [json.loads(line)["value"]["content"] for line in lines]
+    assert contents == [FOLLOW, about, about | {"name": "The Mill"}]

@@ -5,13 +5,17 @@ import re
 from typing import Any
 from urllib.parse import unquote
 
+import pytest
 from callers import Caller
 
 from lichen.feed.rooms import alias_claim, sign_in_claim
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.websites import look_up
 from lichen.node.net.http import HttpClient
 from lichen.node.net.transports.route import Route
 from lichen.rooms import limits
+from lichen.rooms.website.visit import status_of
+from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.web import limits as web_limits
 
 HTTP = HttpClient(Route(), allows_loopback=True)
@@ -145,3 +149,9 @@ async def test_silent_connections_give_way(at: Any, monkeypatch: Any) -> None:
     assert await silent[0][0].read() == b""
     for _, writer in silent:
         writer.close()
+
+
+def test_a_store_without_space_is_no_fault_of_the_visitor() -> None:
+    with pytest.raises(ApiError) as raised, store_errors():
+        raise StoreWriteFailed(DISK_FULL)
+    assert (raised.value.slug, status_of(raised.value)) == ("limit", 503)

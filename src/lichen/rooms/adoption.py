@@ -20,13 +20,15 @@ from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW, UNFOLLOW
 from lichen.node.private.contacts import RUN_BYTES, secret_contacts
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.signing.status import after_waiting, confirming_command
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.store.log import Log
+from lichen.store.maintenance.files import RESTORED_FILE
+from lichen.store.maintenance.servers import RESTORED
 from lichen.store.views.rows import decode_row
-from lichen.system import shell
 from lichen.text.lines import clean_line
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 APPLIED = "applied"
 """The sequence of the last applied message. Lichen 0.5.0 and earlier did not record it."""
@@ -105,14 +107,24 @@ def has_adopted(db: ServerDatabase) -> bool:
 
 def wait_notice(db: ServerDatabase, directory: Path) -> str:
     """Return what a pub that may not publish waits for, with the command that ends the wait."""
-    command = shell.join(["lichen", "allow-publishing", "--home", str(directory)])
+    command = confirming_command(directory)
     if has_adopted(db):
-        return N_("The pub accepts invites once you have confirmed: {command}", command=command)
-    return N_(
-        "The pub keeps the follows, blocks and name in its feed. It lists its members and bans, "
-        "and accepts invites, once it runs and you have confirmed: {command}",
-        command=command,
-    )
+        notice = N_(
+            "The pub publishes changes and accepts invites once you have confirmed: {command}",
+            command=command,
+        )
+    else:
+        notice = N_(
+            "The pub keeps the follows, blocks and name in its feed. It lists its members and "
+            "bans, and accepts invites, once it runs and you have confirmed: {command}",
+            command=command,
+        )
+    advice = after_waiting(directory, notice)
+    # A restore marks the database that it brings. Any other is new, or a copy of unknown age.
+    if (directory / RESTORED_FILE).exists() and not db.settings.get(RESTORED):
+        warning = N_("The backup had no privacy mode, roles or quotas. Check these settings.")
+        return Phrase("{first} {second}", {"first": warning, "second": advice})
+    return advice
 
 
 def apply_feed(db: ServerDatabase, summary: FeedSummary) -> None:

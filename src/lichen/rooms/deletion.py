@@ -3,7 +3,7 @@
 A deleted feed stays away because the pub blocks it, at any number of hops. So a feed is deleted
 only once the ban is published as a block. Files need more, since a pub fetches whatever a member
 wants or pushes. They are *refused* (``blob_refusals.py``): a feed's files while the block lasts,
-and a single file for good.
+and a single file until the operator wants it again.
 
 A file belongs to a feed if that feed names it anywhere in a message or an article, and no other
 stored feed does. A pub cannot read private messages, so their files can only be deleted by id.
@@ -24,8 +24,8 @@ from lichen.node.runtime.service import Service
 from lichen.node.tasks import finish
 from lichen.people.network import BLOCKS
 from lichen.rooms import limits
-from lichen.rooms.monitor import release_reserve_if_needed
 from lichen.rooms.requests import Deleted
+from lichen.rooms.reserve import release_reserve_if_needed
 from lichen.rooms.server import Server
 from lichen.store.blobs import EMPTY_BLOB
 from lichen.store.errors import DISK_FULL
@@ -115,6 +115,7 @@ class Deletion:
         self._require_ban(feed)
         service = self._service
         # Indexing and deleting write to the disk before they free any of it.
+        await service.peer_for("").storage.free_space()
         await asyncio.to_thread(release_reserve_if_needed, service.home.directory)
         blobs = service.blobs
         message_bytes = (await service.feed_limit.sizes([feed]))[feed]
@@ -124,6 +125,12 @@ class Deletion:
         # A marked file was added or pinned by the operator.
         exclusive = [
             blob for blob in named_blobs if len(authors[blob]) == 1 and not blobs.mark(blob)
+        ]
+        # Lichen 0.5.0 ignores refusals. What it has fetched again is named by no stored message.
+        exclusive += [
+            blob
+            for blob in service.blob_refusals.of_feed(feed)
+            if blob not in authors and not blobs.mark(blob)
         ]
         sizes = {blob: size for blob in exclusive if (size := blobs.size(blob)) is not None}
         absent = islice((blob for blob in exclusive if blob not in sizes), limits.ABSENT_FILES_MAX)
@@ -139,7 +146,7 @@ class Deletion:
             shared_files=len(shared),
             shared_file_ids=[*shared[: limits.SHARED_FILES_LISTED_MAX]],
             naming_feeds=None,
-            is_empty=not self.has_messages(feed),
+            is_empty=not (self.has_messages(feed) or sizes),
         )
         return _Plan(feed, list(sizes), list(absent), summary)
 

@@ -4,13 +4,10 @@ A server may have nothing to write for days, so it checks by itself whether its 
 log gets each change of members and bans, each check that begins to fail, and the recovery. It names
 people by their feed id alone: never by an invite, a note or an IP address.
 
-A pub cannot open its store without writing. So it holds a *reserve*, a file that is deleted before
-each start, and for a deletion on a full disk, and written again afterwards. A disk without space
-for the reserve counts as full.
+For a pub, a disk without space for its reserve (``reserve.py``) counts as full.
 """
 
 import asyncio
-import errno
 import os
 import tempfile
 from contextlib import suppress
@@ -21,13 +18,10 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.rooms import limits
 from lichen.rooms.database.sqlite import FREE_UP_SPACE
+from lichen.rooms.reserve import fill_reserve, require_space
 from lichen.rooms.server import Server
 from lichen.store.errors import DISK_FULL, reason_of
-from lichen.system.drives import has_space
-from lichen.system.files import remove_file
 from lichen.words import N_, phrase_of
-
-RESERVE_FILE = "reserve"
 
 
 class Monitor:
@@ -62,14 +56,14 @@ class Monitor:
     def _try_writing(self) -> ApiError | None:
         """Return why the disk takes no write, or None. Write the reserve if it is missing."""
         try:
-            _require_space(self._directory, limits.DISK_FREE_BYTES_MIN)
+            require_space(self._directory, limits.DISK_FREE_BYTES_MIN)
             # Only a write shows a quota or a failing disk, but frequent ones wear out an SD card.
             if self._server.disk_error or monotonic() >= self._next_trial_at:
                 self._next_trial_at = monotonic() + limits.TRIAL_WRITE_S
                 with tempfile.TemporaryFile(dir=self._directory) as file:
                     file.write(os.urandom(limits.TRIAL_WRITE_BYTES))
             if self._holds_reserve:
-                _fill_reserve(self._directory)
+                fill_reserve(self._directory)
         except OSError as error:
             reason = reason_of(error)
             message = N_("Cannot write to disk: {reason}.", reason=phrase_of(reason))
@@ -107,34 +101,3 @@ class Monitor:
             self._logged_number = change.number
         if changes:
             await db.write(db.unlogged.drop_until, self._logged_number)
-
-
-def release_reserve(directory: Path) -> None:
-    """Give the space of a pub's reserve back to the disk."""
-    with suppress(OSError):  # opening the store explains a folder that cannot be written
-        remove_file(directory / RESERVE_FILE)
-
-
-def release_reserve_if_needed(directory: Path) -> None:
-    """Release a pub's reserve if the disk has less free space than the reserve holds."""
-    try:
-        _require_space(directory, limits.PUB_RESERVE_BYTES)
-    except OSError:
-        release_reserve(directory)
-
-
-def _fill_reserve(directory: Path) -> None:
-    """Write what is missing of the reserve. Raises ``OSError``."""
-    with (directory / RESERVE_FILE).open("ab") as reserve:
-        missing_bytes = limits.PUB_RESERVE_BYTES - reserve.tell()
-        if missing_bytes <= 0:
-            return
-        # A mere attempt would take the last space from the store.
-        _require_space(directory, missing_bytes + limits.DISK_FREE_BYTES_MIN)
-        reserve.write(os.urandom(missing_bytes))  # zeros might be compressed
-
-
-def _require_space(directory: Path, size: int) -> None:
-    """Raise ``OSError`` unless the disk of a folder has space for a new file of this size."""
-    if not has_space(directory, size):
-        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))

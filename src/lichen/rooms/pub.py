@@ -6,6 +6,7 @@ what the feed lacks. So a claim that was stored just before a crash is followed 
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import suppress
 
 from lichen.api.requests.health import Problem
 from lichen.features.invites.friend_links import REFUSALS
@@ -22,6 +23,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
 from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
+from lichen.rooms.database.sqlite import FREE_UP_SPACE
 from lichen.rooms.pub_health import problems_of_peer
 from lichen.rooms.server import Server
 from lichen.store.maintenance.files import RESTORED_FILE
@@ -128,7 +130,10 @@ class Pub(Server):
             if adoption.applied_sequence(self.db) is None:
                 await self._apply_feed()
             await self.db.write(self.db.invites.claim, key, feed)
-            published = await self._publish({feed: FOLLOW})
+            published = []
+            # The claim has made a member. If the follow fails, ``apply_database`` repeats it.
+            with suppress(ApiError):
+                published = await self._publish({feed: FOLLOW})
         if not published:
             return b"true"
         (message,) = published
@@ -149,9 +154,10 @@ class Pub(Server):
             if not self._may_publish:  # this fails the health check, and is retried
                 notice = adoption.wait_notice(self.db, self._service.home.directory)
                 raise ApiError("refused", notice)
+            is_new_feed = not self._own_sequence
             await self._publish_members()
         self._leave_former_peers()
-        await self._describe(self.db.settings.name, self.db.settings.policy.description)
+        await self._describe(is_new_feed=is_new_feed)
 
     async def _apply_feed(self) -> None:
         """Apply the own messages that the database lacks, also those that arrive meanwhile."""
@@ -225,18 +231,34 @@ class Pub(Server):
         return await self._sign(contents) if contents else []
 
     async def _sign(self, contents: list[JsonValue]) -> list[Message]:
-        with automatic():
-            return await self._service.publish(contents)
+        try:
+            with automatic():
+                return await self._service.publish(contents)
+        except ApiError as error:
+            # On a full disk a person has to publish again, but the pub does so by itself.
+            if error.slug == "limit":
+                error.hint = FREE_UP_SPACE
+            raise
 
-    async def _describe(self, name: str, description: str) -> None:
+    async def _describe(self, *, is_new_feed: bool) -> None:
+        """Publish the name and the description if the feed has others."""
+        settings = self.db.settings
+        published = settings.get(adoption.ABOUT)
+        has_published_name = bool(published.partition("\n")[0])
+        # The host stands in for a missing name, but not in an adopted feed that never had one: it
+        # would outrank the names that people have given the pub.
+        name = settings.name if is_new_feed or has_published_name else settings.policy.name
+        description = settings.policy.description
         about = f"{name}\n{description}"
-        if self.db.settings.get(adoption.ABOUT) != about:
-            full = self.db.settings.get(adoption.FULL_DESCRIPTION)
-            description = full if adoption.as_line(full) == description else description
-            await self._sign(
-                [{"type": "about", "about": self.site.id, "name": name, "description": description}]
-            )
-            await self.db.write(self.db.settings.put, adoption.ABOUT, about)
+        if about == published:
+            return
+        content: dict[str, JsonValue] = {"type": "about", "about": self.site.id}
+        if name:
+            content["name"] = name
+        full = settings.get(adoption.FULL_DESCRIPTION)
+        content["description"] = full if adoption.as_line(full) == description else description
+        await self._sign([content])
+        await self.db.write(settings.put, adoption.ABOUT, about)
 
 
 class _InviteGuests(Guests):

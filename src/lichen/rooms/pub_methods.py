@@ -20,10 +20,10 @@ from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.rooms.database import open_database
 from lichen.rooms.deletion import Deletion
-from lichen.rooms.monitor import release_reserve_if_needed
 from lichen.rooms.pub import Pub
 from lichen.rooms.pub_health import health_of_pub
 from lichen.rooms.requests import Delete, Deleted, PreviewDelete
+from lichen.rooms.reserve import release_reserve_if_needed
 
 
 def add_methods(service: Service, pub: Pub) -> None:

@@ -30,7 +30,7 @@ class PreviewDelete(OwnRequest[Deleted]):
     id: str
 
 
-class Delete(OwnRequest[Deleted]):
+class Delete(OwnRequest[Deleted], forbid_unknown_fields=True):
     """Delete the feed and the files of a banned id, or one file, and keep them away."""
 
     METHOD = "lichen.pub.delete"

@@ -29,8 +29,9 @@ from lichen.rooms.database.settings import never_started
 from lichen.rooms.lending.https_port import HttpsPort
 from lichen.rooms.lending.pipe import Pipe
 from lichen.rooms.lending.reverse_proxy import ReverseProxy
-from lichen.rooms.monitor import Monitor, release_reserve
+from lichen.rooms.monitor import Monitor
 from lichen.rooms.relay.room import Room
+from lichen.rooms.reserve import release_reserve
 from lichen.rooms.room_socket import serve_commands
 from lichen.rooms.server import Server
 from lichen.rooms.site import ROOM, Site, parse_place, parse_url

@@ -24,9 +24,10 @@ from lichen.rooms.database.settings import Notices, ServerSettings, never_starte
 from lichen.rooms.database.sqlite import Database
 from lichen.rooms.database.unlogged import Unlogged
 from lichen.rooms.database.unpublished import Unpublished
+from lichen.rooms.reserve import draw_on_reserve
 from lichen.rooms.site import ROOM
 from lichen.store.lock import is_locked
-from lichen.store.maintenance.files import refuse_unfinished_restore
+from lichen.store.maintenance.files import RESTORED_FILE, refuse_unfinished_restore
 from lichen.words import N_
 
 
@@ -34,6 +35,7 @@ class ServerDatabase:
     """The tables of one server."""
 
     def __init__(self, path: Path) -> None:
+        self._directory = path.parent
         self._db = db = Database(path)
         self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="database")
         self.settings = ServerSettings(db)
@@ -55,6 +57,10 @@ class ServerDatabase:
     def transaction(self) -> AbstractContextManager[None]:
         """Run a block that changes several tables in one transaction."""
         return self._db.transaction()
+
+    def make_space(self) -> None:
+        """Let the next change work on a pub's full disk. Only for the steps before a deletion."""
+        draw_on_reserve(self._directory)
 
     async def write[**Given, Result](
         self, change: Callable[Given, Result], *args: Given.args, **named: Given.kwargs
@@ -94,7 +100,7 @@ def open_database(
         raise ApiError("refused", message, N_("Choose another one with --home.")) from error
     if path not in db_files:
         if db_files:
-            _check_takeover(home, kind, is_wanted=takes_over)
+            _check_takeover(home, kind, may_create=may_create, is_wanted=takes_over)
         if not may_create:
             raise never_started()
     # Check an existing folder too: files created by root would lock the server out.
@@ -102,16 +108,38 @@ def open_database(
     return ServerDatabase(path)
 
 
-def _check_takeover(home: Home, kind: str, *, is_wanted: bool) -> None:
-    message = N_("{path} belongs to a peer or to another server.", path=home.directory)
+def _check_takeover(home: Home, kind: str, *, may_create: bool, is_wanted: bool) -> None:
+    """Raise ApiError unless a pub may take over a folder that something else has used."""
     refuse_member(home)
+    message = _describe_owner(home)
+    elsewhere = N_("Choose another one with --home.")
     if kind == ROOM or home.is_host or home.is_retired:
-        raise ApiError("refused", message, N_("Choose another one with --home."))
-    if not is_wanted:
+        raise ApiError("refused", message, elsewhere)
+    if is_wanted:
+        if is_locked(home.directory):
+            raise in_use(home.directory)
+        return
+    # Up to version 0.5.0, the backup of a pub looks like that of a peer.
+    if home.server_kind is None and (home.directory / RESTORED_FILE).exists():
+        message = N_("{path} was restored from a backup without pub.db.", path=home.directory)
         hint = N_(
-            "To make this identity a pub, add --anyway to “lichen pub start”. For a new identity, "
-            "choose another folder with --home."
+            "If it is a pub's, put your copy of that file there. Without one, add --anyway to "
+            "“lichen pub start”."
         )
         raise ApiError("refused", message, hint)
-    if is_locked(home.directory):
-        raise in_use(home.directory)
+    takeover = N_(
+        "To make this identity a pub, add --anyway to “lichen pub start”. For a new identity, "
+        "choose another folder with --home."
+    )
+    # Only somebody who sets up a pub may want this. Others have mistyped the kind or the folder.
+    raise ApiError("refused", message, takeover if may_create else elsewhere)
+
+
+def _describe_owner(home: Home) -> str:
+    match home.server_kind:
+        case "room":
+            return N_("{path} is the folder of a room.", path=home.directory)
+        case "pub":
+            return N_("{path} is the folder of a pub.", path=home.directory)
+        case None:
+            return N_("{path} belongs to a peer or to another server.", path=home.directory)

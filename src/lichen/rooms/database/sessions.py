@@ -50,6 +50,11 @@ class Sessions:
         """Return a token that signs somebody in, once."""
         return self.begin(_LINK + owner, limits.SIGN_IN_S_MAX)
 
+    def is_link(self, token: str) -> bool:
+        """Return whether ``use_link`` would accept a token."""
+        sql = "SELECT 1 FROM sessions WHERE digest = ? AND instr(owner, ?) AND expires > ?"
+        return bool(self._db.one(sql, _digest(token), _LINK, time.time()))
+
     def use_link(self, token: str) -> FeedId | None:
         """Consume a link's token, and return its owner, or None if it is invalid."""
         prefixed_owner = self._db.one(

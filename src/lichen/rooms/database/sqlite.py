@@ -79,6 +79,10 @@ Value = str | int | float | bytes | None
 _CHANGES = frozenset({apsw.SQLITE_INSERT, apsw.SQLITE_UPDATE, apsw.SQLITE_DELETE})
 
 
+class DatabaseFault(ApiError):  # noqa: N818 (the name states the problem)
+    """The file cannot be read or written. Its texts are for the operator, who alone can help."""
+
+
 class _StandIn(NamedTuple):
     """A copy of the file in memory, for one thread."""
 
@@ -90,7 +94,7 @@ class _StandIn(NamedTuple):
 
 
 class Database:
-    """The open file. Every method raises ApiError if the disk fails."""
+    """The open file. Every method raises ``DatabaseFault`` if the disk fails."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -184,9 +188,10 @@ class Database:
                 "{file} cannot be used: {words}.", file=self._path.name, words=phrase_of(reason)
             )
             if reason == DISK_FULL:
-                raise ApiError("limit", message, FREE_UP_SPACE) from error
+                raise DatabaseFault("limit", message, FREE_UP_SPACE) from error
             hint = N_("Check the disk of the server, or restore the file from a copy.")
-            raise ApiError("damaged" if reason in DAMAGES else "failed", message, hint) from error
+            slug = "damaged" if reason in DAMAGES else "failed"
+            raise DatabaseFault(slug, message, hint) from error
 
     def run(self, sql: str, *values: Value) -> list[Any]:
         """Run a statement and return its rows."""

@@ -18,7 +18,7 @@ from lichen.rooms.policy import QUOTAS, ROOM_QUOTAS, Role, moderates, parse_feed
 from lichen.rooms.relay.room import Room
 from lichen.rooms.server import Deleting
 from lichen.rooms.site import ROOM
-from lichen.rooms.website.visit import STATUS, Visit, no_page
+from lichen.rooms.website.visit import Visit, no_page, status_of
 from lichen.text.search_keys import word_filter
 from lichen.words import N_
 
@@ -75,6 +75,7 @@ def _change_members(visit: Visit) -> None:
     members = visit.db.members
     role = next((role for role in Role if role == form.get("role")), None)
     if "remove" in form:
+        visit.db.make_space()
         members.remove(_subject(visit))
     elif moderates(role) and visit.role is not Role.ADMIN:
         raise ApiError("refused", _NOT_ALLOWED)
@@ -86,6 +87,7 @@ def _change_bans(visit: Visit) -> None:
     if "remove" in visit.form:
         visit.db.members.unban(_subject(visit))
     else:
+        visit.db.make_space()
         visit.db.members.ban(_subject(visit), visit.form.get("comment", ""))
 
 
@@ -156,7 +158,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
     is_room = visit.site.kind == ROOM
     return await visit.show(
         f"admin/{name}.html",
-        STATUS.get(error.slug, 503) if error else 200,
+        status_of(error) if error else 200,
         part=name,
         parts=_parts_for(visit),
         rows=rows[end - limits.ROWS_PER_PAGE : end],

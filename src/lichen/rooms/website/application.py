@@ -17,7 +17,7 @@ from lichen.rooms import limits
 from lichen.rooms.limits import TokenBucket
 from lichen.rooms.server import Server
 from lichen.rooms.website import admin, login, public
-from lichen.rooms.website.visit import ASSETS, STATUS, Visit, no_page
+from lichen.rooms.website.visit import ASSETS, OUT_OF_ORDER, Visit, no_page, status_of
 from lichen.web.links import repair_request
 from lichen.words import N_
 
@@ -86,8 +86,8 @@ class Website:
     async def _serve(self, page: Page, request: Request) -> Response:
         try:
             response = await self._answer(page, Visit(self._server, request))
-        except ApiError as error:  # even the error page needs the database
-            response = PlainTextResponse(error.words, 503)
+        except ApiError:  # even the error page needs the database
+            response = PlainTextResponse(OUT_OF_ORDER, 503)
         except ClientDisconnect:
             response = Response(status_code=400)
         for name, value in _HEADERS.items():
@@ -106,7 +106,7 @@ class Website:
                 visit.identify()  # the session may have ended while the body was read
             return await page(visit)
         except ApiError as error:
-            status = STATUS.get(error.slug, 503)
+            status = status_of(error)
             message = visit.describe(error)
             if visit.wants_json or page in self._cheap:
                 return JSONResponse({"status": "error", "error": message}, status)

@@ -58,6 +58,8 @@ async def finish(visit: Visit) -> Response:
     if not token and isinstance(room, Room):
         member = room.challenges.finish(visit.cookie(_SECRET))
         return await (begin(visit, is_early=True) if member is None else _sign_in(visit, member))
+    if visit.db.sessions.is_link(token):
+        await visit.db.write(visit.db.make_space)
     member = await visit.db.write(visit.db.sessions.use_link, token)
     if member is None:
         raise ApiError(

@@ -14,8 +14,10 @@ from starlette.responses import HTMLResponse, JSONResponse, Response
 from lichen import web
 from lichen.features.invites.qr import qr_svg
 from lichen.node.errors import ApiError
+from lichen.rooms.database.sqlite import DatabaseFault
 from lichen.rooms.policy import NOTICES, moderates
 from lichen.rooms.server import Server
+from lichen.store.errors import StoreError
 from lichen.web.assets import Assets
 from lichen.web.text.markdown import render
 from lichen.words import N_, Words, choose_language, words_for
@@ -23,8 +25,9 @@ from lichen.words import N_, Words, choose_language, words_for
 _HERE = Path(__file__).parent
 ASSETS = Assets({"web": Path(web.__file__).with_name("static"), "rooms": _HERE / "static"})
 SESSION = "session"
-STATUS = {"usage": 400, "refused": 403, "not-found": 404, "limit": 429}
+_STATUS = {"usage": 400, "refused": 403, "not-found": 404, "limit": 429}
 """The HTTP status for each error slug. Any other is a server error."""
+OUT_OF_ORDER = N_("This server cannot do that at the moment. Try again later.")
 _RENDERER = ThreadPoolExecutor(max_workers=1, thread_name_prefix="page")
 
 
@@ -83,6 +86,8 @@ class Visit:
 
     def describe(self, error: ApiError) -> str:
         """Return an error as text in the visitor's language."""
+        if isinstance(error, DatabaseFault) and not moderates(self.role):
+            return self.words.translate(OUT_OF_ORDER)
         return " ".join(error.translate(self.words)).strip()
 
     async def show(self, template: str, status: int = 200, **data: object) -> Response:
@@ -102,6 +107,13 @@ class Visit:
 def successful(**members: object) -> Response:
     """Return a success response as the specs for invites and aliases define it."""
     return JSONResponse({"status": "successful", **members})
+
+
+def status_of(error: ApiError) -> int:
+    """Return the HTTP status for an error."""
+    # A full disk has the slug "limit", but 429 would blame the visitor.
+    is_of_disk = isinstance(error, DatabaseFault) or isinstance(error.__cause__, StoreError)
+    return 503 if is_of_disk else _STATUS.get(error.slug, 503)
 
 
 def no_page() -> ApiError:
