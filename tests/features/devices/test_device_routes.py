@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from lichen.api.tokens import create_token
 from lichen.features.recovery import pages as recovery
 from lichen.node.interface.paths import segment_of
@@ -164,6 +166,22 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(visit: Any, phones: An
                     offered += [f"POST {to}" for to in forms]
                     assert [link for link in offered if closed.fullmatch(link)] == [], path
                     assert "this computer" not in page.lower(), path
+
+    visit(scene)
+
+
+def test_the_offer_to_be_found_does_not_call_a_phone_this_computer(
+    visit: Any, phones: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        service = site.service
+        monkeypatch.setattr(type(service.lan), "choice", "listen")
+        monkeypatch.setattr(type(service.circle_feeds), "computers", lambda _feeds: {site.own})
+        phone = await phones.paired(site)
+        async with phone.client() as client:
+            page = (await client.get("/network")).text
+        assert 'id="beeps"' in page
+        assert "this computer" not in page.lower()
 
     visit(scene)
 

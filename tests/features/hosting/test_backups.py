@@ -217,7 +217,7 @@ async def test_no_backup_is_overdue_while_a_restore_is_unconfirmed(saved: SavedH
     saved.restore()
     async with opened(saved.new) as host:
         backups = Backups.of(host)
-        backups._change(since_s=0)
+        backups._change(restored=None, since_s=0)
         assert not backups.status().is_overdue
         assert not backups.needs_reminder()
         host.shell.lift_guard()

@@ -172,6 +172,9 @@ async def test_confirming_that_a_member_deletes_their_posts(wifi: Street) -> Non
         leaves_chat=True,
         ends_hosting=True,
     )
+    too_early = await lichen(wifi.service, "host", "confirm-deleting", "bea")
+    assert "has not asked to delete" in too_early.stderr
+    assert "wants to move away" not in too_early.stderr
     save_plan(bea.service.peer_for("circles"), plan)
     assert "confirm-deleting" in (await lichen(wifi.service, "host", "members")).stdout
     unasked = await lichen(wifi.service, "host", "confirm-deleting", "bea")

@@ -124,7 +124,7 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
     with pytest.raises(ApiError, match="checked your newest"):
         await cy.service.publish([POST])
     newest: Any = newest_own(cy.service.peer_for(""))
-    assert "wait for their computer" in await cy.reads("/publishing"), "Bea has a computer now"
+    assert "If Bea now has Lichen on a computer" in await cy.reads("/publishing")
     assert "Tick the box" in await cy.sends("/publishing", last=newest.key)
     await cy.sends("/publishing", last=newest.key, sure="on")
     assert await cy.service.publish([POST])

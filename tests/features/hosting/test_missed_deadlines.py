@@ -216,7 +216,7 @@ async def test_the_share_of_a_host_leaves_details_once_it_decides(street: Street
     async def is_in_sight() -> bool:
         async with street.browser() as browser:
             page = text_of(await browser.get(path))
-        before, share, _ = page.partition("computer: 2 of 2 answers")
+        before, share, _ = page.partition("2 answers came through")
         assert share
         return "Details" not in before
 

@@ -14,7 +14,7 @@ async def test_the_network_page_and_doctor_count_hosted_neighbours(street: Stree
         await street.join("Bea")
         page = await ana.get("/network")
     assert "<h1>Hosting 1 neighbour</h1>" in page.text
-    assert "No other computer is connected" in page.text
+    assert "No computer is connected besides" in page.text
     assert "Nobody is connected" not in page.text
     assert "on your own" not in page.text
     (finding,) = doctor._network(street.service)

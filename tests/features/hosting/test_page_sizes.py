@@ -19,6 +19,7 @@ from lichen.store import schema
 from lichen.store.compaction import compact
 from lichen.store.maintenance import pages
 from lichen.store.member_folders import is_in_member_folder
+from lichen.system.permissions import is_exposed
 
 USUAL = {"log.db": 8192, "local.db": 4096, "views.db": 4096, "private.db": 4096}
 SMALL = dict.fromkeys(USUAL, 1024)
@@ -107,7 +108,7 @@ def test_a_download_gets_the_usual_pages_if_the_disk_has_room(
     zipfile.ZipFile(archive).extractall(tmp_path / "unpacked")
     assert at(saved.new, "restore", tmp_path / "unpacked", key=CEM).code == 0
     assert not list(saved.new.glob("*.new*"))
-    assert not any(path.stat().st_mode & 0o077 for path in saved.new.glob("*.db"))
+    assert not any(map(is_exposed, saved.new.glob("*.db")))
     unchanged_sizes = {} if has_room else {"log.db": 1024, "local.db": 1024}
     assert pages_in(saved.new) == USUAL | unchanged_sizes
 

@@ -75,7 +75,7 @@ async def test_a_new_link_opens_the_old_chats_and_outlasts_a_restart(street: Str
     await old.sends(notes, text="Water the beans")
     new = await replace(street, old)
     link = (await street.ask(api.SignInMember(old.member.folder.name))).link
-    assert "keep Bea signed in too" in await new.reads(link)
+    assert "Keep Bea signed in too" in await new.reads(link)
     await new.sends(link, keep="on")
     await street.restart()
     await street.join("Cy")  # the minutes are read again

@@ -1,19 +1,28 @@
 """What a peer signs by itself in a circle, and what its owner is told before they confirm."""
 
+import asyncio
 import io
 import re
+import shutil
 from html import unescape
+from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-from hosts import Street, own_browser, text_of
+from hosts import Street, open_street, own_browser, reopen_street, text_of
 
 from lichen.api.client import OfflineClient
 from lichen.api.socket_client import running_peer
 from lichen.apps.circles import api
+from lichen.apps.market.expenses.content import BILL
 from lichen.cli.attended import AttendedClient
+from lichen.features.hosting import missing_site
+from lichen.features.hosting.api import EndHosting, GetHosting, SignInMember
+from lichen.features.hosting.saved import SITE_FILE
 from lichen.features.recovery.api.comeback import GetIdentityStatus
+from lichen.features.recovery.backups import Backups
+from lichen.features.recovery.comeback import restore_of
 from lichen.features.recovery.commands.newest import newest_message_lines, unheard_lines
 from lichen.features.recovery.progress import newest_own
 from lichen.features.recovery.unheard import read_unheard, witnesses
@@ -21,13 +30,18 @@ from lichen.gossip.events import GuardLifted
 from lichen.node.errors import ApiError
 from lichen.node.interface.circles import Circles
 from lichen.node.interface.paths import segment_of
+from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.service import Service
+from lichen.node.values import to_json
+from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ALONE = {"has_lan": False, "has_pubs": False}
 BY_ITSELF = "may have published more for you, without showing it"
 UNHEARD = "have not been heard from:"
+ALL_ANSWERED = "All known computers of your circle have answered"
+QUESTION = "/settings/hosting/question"
 
 
 def signed(peer: Service, author: Service | None = None) -> int:
@@ -229,3 +243,113 @@ async def test_a_new_host_is_told_with_the_next_message(
         await until(lambda: identity.id not in hosts())
         again = await bea.groups.publish({"type": "post", "text": "Hi"}, await group_of(street))
         assert again.sequence == last + 3
+
+
+async def test_a_bill_is_described_as_the_chat_shows_it(street: Street) -> None:
+    host = street.service.peer_for("")
+    bill = await host.groups.publish({"type": BILL}, await group_of(street))
+    post = {"type": "post", "text": "Update Lichen to see it.", "card": bill.key}
+    await host.groups.publish(post, await group_of(street))
+    await host.private.folded()
+    newest: Any = newest_own(host, decrypts=True)
+    assert (newest.kind, newest.text) == ("Bill", "")
+
+
+async def test_a_circle_of_two_is_led_to_decide_once_the_other_has_answered(
+    open_peer: Any, link_up: Any, until: Any, tmp_path: Path
+) -> None:
+    async with open_street(open_peer, until, tmp_path) as street, open_peer("dan", **ALONE) as dan:
+        await join(street, dan, "Dan", link_up)
+        await until(lambda: signed(street.service, dan) == signed(dan))
+        await back_up(dan, tmp_path / "stick")
+    await restore(dan, tmp_path / "stick", tmp_path / "again")
+    async with open_peer("again", **ALONE) as dan, own_browser(dan) as browser:
+        await until(dan.circle_feeds.computers)
+        page = text_of(await browser.get("/recovery/progress"))
+        assert "has not answered yet" in page
+        assert ALL_ANSWERED not in page
+        health: Any = await OfflineClient(dan).call("lichen.health")
+        assert health["status"] == "ok"
+        assert "Publishing is paused" in health["problems"][0]["words"]
+        async with open_peer("Ana", **ALONE) as ana:
+            await link_up(dan, ana)
+            await until(lambda: dan.shell.core.own_feed.holders)
+        page = text_of(await browser.get("/recovery/progress"))
+        steps = [ALL_ANSWERED, "Allow publishing", "Connect to people who know you"]
+        assert sorted(steps, key=page.index) == steps
+
+
+async def test_a_host_who_returns_with_the_words_is_told_of_the_phones(
+    open_peer: Any, link_up: Any, until: Any, tmp_path: Path
+) -> None:
+    async with open_peer("dan", **ALONE) as dan:
+        async with open_street(open_peer, until, tmp_path) as street:
+            await street.join("Bea")
+            await join(street, dan, "Dan", link_up)
+            await until(lambda: signed(dan, street.service) == signed(street.service))
+        identity = street.service.keyring.identity
+        async with open_peer("again", identity=identity, **ALONE) as ana:
+            await link_up(ana, dan)
+            await until(lambda: missing_site.is_missing(ana))
+            assert [finding.verdict for finding in missing_site.findings(ana)] == ["warn"]
+            await EndHosting(30).call(OfflineClient(ana))
+            assert not missing_site.is_missing(ana)
+
+
+async def test_a_member_whom_the_backup_lacks(open_peer: Any, until: Any, tmp_path: Path) -> None:
+    async with open_street(open_peer, until, tmp_path) as old:
+        await old.join("Bea")
+        cy = (await old.join("Cy")).member
+        await back_up(old.service, tmp_path / "stick")
+    await restore(old.service, tmp_path / "stick", tmp_path / "new")
+    shutil.rmtree(next((tmp_path / "new").rglob(cy.folder.name)))
+    async with reopen_street(open_peer, old, "new") as street, street.browser() as browser:
+        await until(lambda: all(member.service for member in street.host.roster.all()))
+        plan = await street.ask(api.PreviewReplacement(street.circle, cy.record.feed))
+        assert plan.running_host is None
+        assert "lichen host restore" in text_of(await browser.get("/publishing"))
+
+        await street.call("lichen.liftGuard")
+        assert "One question is left" in text_of(await browser.get("/publishing"))
+        assert "Back up your computer" in text_of(await browser.get("/checklist"))
+
+        await browser.post(QUESTION, data={"question": "removals", "answer": "no"})
+        bea = await street.phone()
+        await bea.sends((await street.ask(SignInMember("Bea"))).link)
+        page = await bea.reads("/publishing")
+        assert "If Cy now has Lichen on a computer" in page
+        assert "lichen host restore" not in page
+
+        with pytest.raises(ApiError, match="their account is not here") as refusal:
+            await street.ask(SignInMember("cy"))
+        assert "must join again" in str(refusal.value.hint)
+        for name in ("Dan", "Ana"):
+            with pytest.raises(ApiError, match="You host nobody"):
+                await street.ask(SignInMember(name))
+
+
+async def test_a_host_restored_without_an_address(
+    open_peer: Any, until: Any, tmp_path: Path
+) -> None:
+    async with open_street(open_peer, until, tmp_path) as street:
+        report = RestoredMembers(1, 0, 0, site_lacks="address")
+        street.service.store.local.set_setting(RESTORED, to_json(report))
+        async with street.browser() as browser:
+            assert "was not restored" not in text_of(await browser.get("/recovery/progress"))
+        assert (await street.ask(GetHosting())).posters
+    (street.service.home.directory / SITE_FILE).unlink()
+    async with open_peer(street.service.home.directory.name, **ALONE) as host:
+        assert not (await GetHosting().call(OfflineClient(host))).posters
+        async with own_browser(host) as browser:
+            assert "was not restored" in text_of(await browser.get("/recovery/progress"))
+
+
+async def back_up(service: Service, stick: Path) -> None:
+    await asyncio.to_thread(stick.mkdir)
+    service.store.local.set_setting(CHECKED, service.keyring.id)
+    await Backups.of(service).choose(str(stick), None)
+    assert await Backups.of(service).begin() is None
+
+
+async def restore(service: Service, stick: Path, to: Path) -> None:
+    await asyncio.to_thread(list, restore_of(service.keyring.identity, stick, to).run())

@@ -414,7 +414,9 @@ async def test_a_poster_stays_as_it_is(room: Room) -> None:
     async with own_browser(room.ana.service) as browser:
         path = f"/circles/{segment_of(room.circle)}"
         assert "Asks by poster" not in text_of(await browser.get(f"{path}/requests"))
-        assert "Asks by poster" in text_of(await browser.post(f"{path}/invitation"))
+        text = text_of(await browser.post(f"{path}/invitation"))
+        assert "Asks by poster" in text
+        assert "not on this Wi-Fi" not in text, "a poster can be for this very Wi-Fi"
 
 
 async def test_a_fake_with_the_same_names_is_told_apart(room: Room) -> None:

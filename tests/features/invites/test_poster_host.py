@@ -242,7 +242,8 @@ async def test_a_member_is_known_only_in_private(
         for reader in ana, bea:
             assert "hosted by" not in await reader.reads(f"{street.path}/minutes")
             assert "hosted by Ana" in await reader.reads(street.path + profile)
-            assert "Ana's computer: 1 of 1" in await reader.reads(f"/questions/{segment_of(poll)}")
+            question = await reader.reads(f"/questions/{segment_of(poll)}")
+            assert "1 answer came through Ana's computer" in question
             face = (await PublicScriptPeer(reader.service, APP).faces([bea.id]))[bea.id]
             assert (face.name, face.host) == (None, None)
     assert resolve(ana.peer, ana.id, "@Bea", None, [bea.id]).text == "@Bea"

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
-from lichen.features.recovery import backup_folder, backups
+from lichen.features.recovery import backup_folder, backups, comeback
 from lichen.features.recovery.backups import Backups
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
@@ -310,3 +310,29 @@ def test_a_copy_makes_none_until_it_is_confirmed(play: Any, tmp_path: Path) -> N
     play(Owner.post)
     shutil.copytree(tmp_path / "peer", tmp_path / "copy")
     play(copy, "copy")
+
+
+def test_the_restored_backup_is_the_last_one(play: Any, stick: Path, tmp_path: Path) -> None:
+    async def original(owner: Owner) -> None:
+        assert [await owner.tick(day) for day in (0, 1)] == [True, True]
+
+    async def restored(owner: Owner) -> None:
+        assert owner.backups.status().last_s == NOON + DAY_S
+        await owner.call("lichen.liftGuard")
+        assert await owner.tick(2)
+        assert owner.backups.status().last_s == NOON + 2 * DAY_S
+
+    play(original)
+    list(comeback.restore_of(OWN, stick, tmp_path / "new").run())
+    play(restored, "new")
+
+
+def test_doctor_says_why_the_last_attempt_made_no_backup(play: Any, stick: Path) -> None:
+    async def scene(owner: Owner) -> None:
+        await owner.tick(0)
+        shutil.rmtree(stick)
+        await owner.tick(1)
+        verdict, text = await owner.finding()
+        assert (verdict, "is not there" in text) == ("ok", True)
+
+    play(scene)

@@ -6,7 +6,8 @@ does, these hold for each of her folders:
 - It signs only if she made the identity there or confirmed there, or if two friends had its newest
   message, and nothing newer, before it met them. So no other folder signs a used sequence.
 - It signs nothing by itself before she has published or confirmed there.
-- Until it may sign, it gives no friend an own message. A copy may, as its original would.
+- Until it may sign, it gives no friend its newest own message, which would come back as a
+  confirmation. A copy may, as its original would.
 """
 
 import asyncio
@@ -176,12 +177,13 @@ class Life:
                 address = events.Address(friend.addresses()[0], friend.keyring.id)
                 me.shell.deliver(events.AddressAdded(address))
             yield me
+            newest = head(me, folder.identity.id)
         for friend, old in zip(self._friends, before, strict=True):
             while friend.shell.link_count:  # noqa: ASYNC110 (it has no event for this)
                 await asyncio.sleep(0.01)
             await friend.context.ingest([])  # waits for what has arrived
             new = head(friend, folder.identity.id)
-            if new != old and not (folder.may_sign_after(new) or folder.is_copy):
+            if new != old and new == newest and not (folder.may_sign_after(new) or folder.is_copy):
                 self.faults.append("sent too early")
                 folder.leaked.add(new)
 

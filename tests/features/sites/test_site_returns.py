@@ -79,7 +79,8 @@ async def test_every_site_tells_a_hosted_key_to_move_out(laptops: Laptops, until
 
     await laptops.start("Ana")  # which knows better
     await until(lambda: "site-hosted-here" in failures(bea))
-    [warning] = (await bea.call("lichen.health"))["problems"]
+    waiting, warning = (await bea.call("lichen.health"))["problems"]
+    assert "Publishing is paused" in waiting["words"]
     assert "Leave that host first" in warning["words"]
 
 

@@ -2,7 +2,8 @@
 
 Those backups lie in a folder beside the host's own, and also hold the settings of the site at which
 members' phones connect. Without them, hosting is off, so none of a host's other checks runs. The
-restore saves its report in the setting ``RESTORED``, which this module reads.
+restore saves its report in the setting ``RESTORED``, which this module reads. A return from the
+recovery words leaves no report, but the circles still say who is hosted here.
 
 The warning ends when hosting is on again, or with ``lichen host end``. Every peer imports this
 module, which therefore loads little.
@@ -26,11 +27,20 @@ _REMEDY = N_(
     "To get them from your automatic backups: lichen host restore FOLDER. If you no longer host: "
     "lichen host end"
 )
+_DISMISSED = "hosting-given-up"
+"""The setting that says that the owner has accepted the lack of their members."""
 
 
 def is_missing(service: Service) -> bool:
     """Return whether a restore has left hosting off, and the owner has not accepted that."""
-    return _lacked_members(service) and not service.home.is_host
+    return not service.home.is_host and (_lacked_members(service) or _is_named_as_host(service))
+
+
+def _is_named_as_host(service: Service) -> bool:
+    """Return whether the circles list somebody as hosted here, unless that was dismissed."""
+    needs = service.circle_feeds.needs
+    hosts = (needs.hosts.get(member) for member in needs.hosted_members)
+    return service.keyring.id in hosts and not service.store.local.setting(_DISMISSED)
 
 
 def _lacked_members(service: Service) -> bool:
@@ -46,7 +56,9 @@ def _lacked_members(service: Service) -> bool:
 
 
 def dismiss(service: Service) -> None:
-    """Delete the restore's report if it lacked members, since the owner wants hosting to be off."""
+    """End the warning, since the owner wants hosting to be off."""
+    if is_missing(service):
+        service.store.local.set_setting(_DISMISSED, True)
     if _lacked_members(service):
         service.store.local.set_setting(RESTORED, None)
 
@@ -60,7 +72,9 @@ def problems(service: Service) -> Iterator[Problem]:
 def findings(service: Service) -> Iterator[Finding]:
     """Yield the problem for ``health`` and ``doctor``."""
     if is_missing(service):
-        yield Finding("hosting", "fail", _MESSAGE, _REMEDY)
+        # The circles alone cannot tell whether the owner has given hosting up on purpose.
+        verdict = "fail" if _lacked_members(service) else "warn"
+        yield Finding("hosting", verdict, _MESSAGE, _REMEDY)
 
 
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:

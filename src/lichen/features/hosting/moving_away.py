@@ -16,7 +16,7 @@ from contextlib import asynccontextmanager
 from msgspec.structs import replace
 
 from lichen.appkit.moving_away import APP_NAME, next_change, read_plan, save_plan
-from lichen.node.errors import ApiError
+from lichen.features.hosting.wording import nothing_to_confirm
 from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.words import N_
@@ -32,7 +32,7 @@ def answer_deleting(member: Service | None, *, agrees: bool) -> None:
     """Let a plan that awaits the host begin, or delete it. Raises ApiError if there is none."""
     plan = read_plan(member.peer_for(APP_NAME)) if member else None
     if member is None or plan is None or plan.stage != "awaits host":
-        raise ApiError("refused", N_("This person has not asked to delete their messages."))
+        raise nothing_to_confirm()
     save_plan(member.peer_for(APP_NAME), replace(plan, stage="running") if agrees else None)
 
 

@@ -34,7 +34,7 @@ from lichen.words import N_
 
 _TO_HOSTING = Button(N_("Hosting"), paths.HOSTING)
 _CHECK_WIFI = Button(N_("Check the Wi-Fi"), paths.WIFI)
-_UNREACHABLE = N_("Your neighbours' phones cannot reach this computer")
+_UNREACHABLE = N_("Your neighbours' phones cannot reach your computer")
 
 
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
@@ -56,9 +56,8 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
             title = N_("No room for more people")
             yield Notice("seats", Urgency.WARNING, title, warning.message, _TO_HOSTING)
     if is_on_home:
-        # A restored host has other steps first: the hold's question, and getting its own
-        # messages back. While it is guarded for lack of those, it makes no backups.
-        if not (hold_problem or visit.service.shell.is_guarded):
+        # A restored host makes no backups until its own messages are back.
+        if not visit.service.shell.is_guarded:
             yield from _about_backups(host)
         yield from _about_disk(host)
         yield from _about_members(host)
@@ -134,7 +133,7 @@ def _about_backups(host: Host) -> Iterator[Notice]:
             "backups", Urgency.LOSES_DATA, NOT_BACKED_UP, failure.message, button, icon="save"
         )
     elif host.roster.members and (problem := backup_problem(host.service)):
-        title = N_("Back up this computer")
+        title = N_("Back up your computer")
         button = Button(N_("Back up"), BACKUPS_PATH)
         yield Notice("backups", Urgency.WARNING, title, problem.error.message, button, icon="save")
 

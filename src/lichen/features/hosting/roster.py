@@ -95,11 +95,33 @@ class Roster:
         matches = _matching(text.strip(), self.all())
         hint = N_("See: lichen host members")
         if not matches:
+            if await self._lacks_account(text.strip()):
+                raise ApiError(
+                    "not-found",
+                    N_("This person was hosted on this computer, but their account is not here."),
+                    N_("They must join again, unless a backup has it: lichen host restore FOLDER"),
+                )
             raise ApiError("not-found", N_("You host nobody with this name."), hint)
         if len(matches) > 1:
             ask_for_id = N_("Several members or requests have this name. Give the id.")
             raise ApiError("usage", ask_for_id, hint)
         return matches[0]
+
+    async def _lacks_account(self, text: str) -> bool:
+        """Return whether a typed text means somebody whom only the circles list at this host.
+
+        Such a person has joined after the restored backup, or their folder is gone.
+        """
+        host = self._host.peer_for("")
+        with suppress(ApiError), store_errors():
+            joined = await asyncio.to_thread(host.circles.joined)
+            listed = (await asyncio.to_thread(host.circles.computers, joined)).get(host.id, [])
+            names = await asyncio.to_thread(host.circles.names)
+            absent = [feed for feed in listed if feed != host.id and not self.with_feed(feed)]
+            words = [(word, feed) for feed in absent for word in names.get(feed, "").split()]
+            whole_names = [(names.get(feed, ""), feed) for feed in absent]
+            return text in absent or bool(named_as(text, whole_names + words))
+        return False
 
     def usual_zone(self) -> Zone | None:
         """Return the time zone of most members, for a browser that hides its own.

@@ -120,6 +120,8 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
             await host.admission.has_moved(circle),
         )
         for circle in await host.admission.agreed()
+        # Without an address, the link would be the one that the circle last heard of.
+        if host.addresses.origin
     ]
     return api.HostingStatus(
         is_on=True,

@@ -150,7 +150,7 @@ def question_title(question: HostQuestion) -> str:
     """Return the open question as a heading, or after a yes what follows from that."""
     if question.question == "elsewhere":
         if question.is_affirmed:
-            return N_("Nothing is sent from this computer")
+            return N_("Nothing is sent from here")
         return N_("Has this Lichen been set up elsewhere?")
     if question.is_affirmed:
         return N_("Repeat the removal")
@@ -256,8 +256,18 @@ def removal_warning(member: MemberRow) -> str:
     )
 
 
+def nothing_to_confirm() -> ApiError:
+    """Return the refusal to confirm or decline a deleting that nobody has asked for."""
+    return ApiError("refused", N_("This person has not asked to delete their messages."))
+
+
 def deleting_question(member: MemberRow) -> str:
-    """Return what the host has to check before a member's posts are deleted."""
+    """Return what the host has to check before a member's posts are deleted.
+
+    Raises ApiError if the member has not asked for that.
+    """
+    if not member.asks_to_delete:
+        raise nothing_to_confirm()
     return N_(
         "{name} wants to move away and delete their messages, which cannot be undone. Somebody "
         "else on the Wi-Fi could have asked this, so first ask them in person.",

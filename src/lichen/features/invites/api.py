@@ -26,7 +26,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.requests import members_in
+from lichen.node.interface.requests import members_in, refuse_unknown
 
 
 def _stripped(value: JsonValue) -> JsonValue:
@@ -46,9 +46,10 @@ class _TextRequest[Result](OwnRequest[Result]):
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Parse the arguments as stripped texts; a missing one is empty.
 
-        Further arguments are ignored.
+        Further arguments are ignored, but a strict request refuses unknown members.
         """
         members = members_in(args, cls.POSITIONAL)
+        refuse_unknown(cls, members)
         return super().parse([{name: _stripped(members.get(name)) for name in cls.POSITIONAL}])
 
 
@@ -543,7 +544,7 @@ class NearbyInvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None
     """The title looks like that of another invitation, or of one of the owner's circles."""
 
 
-class OpenInvitation(_TextRequest[InvitationRow]):
+class OpenInvitation(_TextRequest[InvitationRow], forbid_unknown_fields=True):
     """Let computers on the local network ask to join a private circle, for ten minutes.
 
     Everybody there sees the steward's name and id, and the circle's name. ``poster.requests``,
@@ -585,7 +586,7 @@ class ListNearbyInvitations(OwnRequest[list[NearbyInvitationRow]]):
     METHOD = "invitation.nearby"
 
 
-class AskNearby(OwnRequest[ApplicationRow]):
+class AskNearby(OwnRequest[ApplicationRow], forbid_unknown_fields=True):
     """Ask to join the circle of an open invitation. ``poster.waiting`` then lists the request."""
 
     METHOD = "invitation.ask"

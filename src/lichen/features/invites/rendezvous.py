@@ -245,7 +245,7 @@ def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircl
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
     if service.home.server_kind == "pub":
         message = N_("This is the folder of a pub, which does not have this command.")
-        raise ApiError("unreachable", message, N_("Next: {command}", command="lichen pub invite"))
+        raise ApiError("refused", message, N_("Next: {command}", command="lichen pub invite"))
     # ``streets`` describes those of the owner's circles that have a host. If this one has a site,
     # the host's web address, the friend can join there.
     streets = service.circle_feeds.needs.streets

@@ -55,7 +55,9 @@ def findings(service: Service) -> Iterator[Finding]:
         yield Finding("backups", "fail", summary, _joined(failure.message, failure.hint))
         return
     if not status.needs_attention:
-        yield Finding("backups", "ok", summary)
+        # An absent disk is normal, but explains why the last attempt made no backup.
+        reason = status.problem.message if status.problem else ""
+        yield Finding("backups", "ok", _joined(summary, reason))
         return
     remedy = N_("To make one now: lichen identity backups now")
     if status.problem is not None:

@@ -92,6 +92,18 @@ class Schedule(msgspec.Struct, frozen=True):
     """Why the last attempt failed, as the arguments of ``parse_error``."""
     dismissed_s: float = 0
     """When the owner last dismissed the reminder of an overdue backup."""
+    restored: tuple[str, float] | None = None
+    """The identity and time of the backup in this folder from which the data was restored.
+
+    A backup has the schedule as it was before, and so does not know of itself. None again after the
+    next one.
+    """
+
+    def last_s(self, own_id: str) -> float | None:
+        """Return the time of an identity's last backup in the folder; None if it has none."""
+        if self.restored and self.restored[0] == own_id:
+            return self.restored[1]
+        return self.since_s if self.saved == own_id else None
 
 
 class Status(msgspec.Struct, frozen=True):
@@ -172,15 +184,16 @@ class Backups(Part):
         if problem is None and schedule.fault and self.progress is None:
             slug, text, details = schedule.fault
             problem = parse_error(slug, text, details.encode())
-        age_s = abs(time.time() - schedule.since_s)
+        last_s = schedule.last_s(self._context.keyring.id)
+        age_s = abs(time.time() - (last_s or schedule.since_s))
         is_old = age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S
         return Status(
             problem=problem,
             progress=self.progress,
             folder=schedule.folder,
             every=schedule.every,
-            last_s=schedule.since_s if schedule.saved == self._context.keyring.id else None,
-            # A guarded peer may make no backup, and a restored one has the date of an earlier one.
+            last_s=last_s,
+            # A guarded peer may make no backup.
             is_overdue=is_old and not self._context.gate.facts().is_guarded,
             is_same_disk=schedule.is_same_disk,
             is_host=self._context.home.is_host,
@@ -438,7 +451,9 @@ class Backups(Part):
             # The owner's backup is made, so the date advances even if a part has failed.
             self.disk_problem = None
             own_id = self._context.keyring.id
-            self._change(folder=str(folder), since_s=began_s, saved=own_id, fault=None)
+            self._change(
+                folder=str(folder), since_s=began_s, saved=own_id, fault=None, restored=None
+            )
             # After a fault of the disk, the backup stays due, and so needs the pause.
             if failure is None or failure.slug not in DISK_FAULTS:
                 self._failed_s = 0

@@ -15,7 +15,7 @@ backup folder has their backups too.
 """
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import aclosing, suppress
 from functools import partial
 from pathlib import Path
@@ -28,6 +28,7 @@ from lichen.features.maintenance.folders import refuse_archive, zip_file_error
 from lichen.features.recovery import backup_access, words
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
+from lichen.features.recovery.restored_schedule import note_restored
 from lichen.features.recovery.unused_folder import refuse_server
 from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
@@ -48,7 +49,7 @@ from lichen.store.maintenance.manifest import (
     has_manifest,
     read_manifest,
 )
-from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.maintenance.restore import Restore
 from lichen.words import N_, phrase_of
 
@@ -212,8 +213,15 @@ def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
     """
     is_plain = backup in find_plain_backups(backup)
     work = Restore(backup, directory) if is_plain else EncryptedRestore(backup, directory, identity)
-    work.restore_members = partial(restore_parts, identity=identity)
+    work.restore_members = partial(_finish_restore, identity=identity)
     return work
+
+
+def _finish_restore(
+    backup: Path, directory: Path, identity: Identity
+) -> Generator[Progress, None, RestoredMembers | None]:
+    note_restored(backup, directory, identity.id)
+    return (yield from restore_parts(backup, directory, identity))
 
 
 async def take_in(

@@ -37,6 +37,7 @@ from lichen.store.handover import (
     is_staged,
     stage_handover,
 )
+from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.store import ABANDONED
 from lichen.words import N_
@@ -109,6 +110,8 @@ async def hand_over(
         # Both concern the old feed: the record by which a copy of the data folder is detected, and
         # the abandoned branches of a fork.
         changed_settings |= {origin.SETTING: None, ABANDONED: None}
+        # The owner is the same, so their computer goes on beeping or stays silent, as before.
+        changed_settings[BEEPS_BY_DEFAULT] = local.setting(BEEPS_BY_DEFAULT)
     unused_name = unused_secret_name(own_id)
     # Taking in the present key again, without a backup, does not put its feed in doubt.
     may_lack_messages = identity.id != own_id or has_backup or service.shell.is_guarded

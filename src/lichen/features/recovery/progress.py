@@ -187,9 +187,25 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
         subject_type, title = subject
         label = str(labels.get(subject_type, label))
         excerpt = first_words(title)
+    # A chat shows the card, such as a bill. The post's own text is for versions that cannot.
+    if opened and kind == "post" and (card := _card_of(peer, content)):
+        label, excerpt = card
     return NewestMessage(
         stored.key, timestamp, excerpt, label, is_private=True if opened else UNSET
     )
+
+
+def _card_of(peer: Peer, post: Mapping[str, JsonValue]) -> tuple[str, str] | None:
+    """Return the label and title of the card that a private post names; None if it shows none."""
+    card_id = post.get("card")
+    card = peer.private.get(card_id) if is_msg_id(card_id) else None
+    if card is None:
+        return None
+    for app, _ in peer.apps():
+        for kind in app.kinds:
+            if kind.on_home and kind.type == card.content.get("type"):
+                return str(kind.label), first_words(kind.title(card.content))
+    return None
 
 
 def _about_subject(peer: Peer, about: Mapping[str, JsonValue]) -> tuple[str, str] | None:

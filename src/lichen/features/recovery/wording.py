@@ -40,7 +40,7 @@ def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> 
     """
     if is_in_future(time_s, now_s):
         return N_(
-            "Last automatic backup: {time}. That is in the future, so this computer's clock is or "
+            "Last automatic backup: {time}. That is in the future, so the computer's clock is or "
             "was wrong.",
             time=moment(time_s),
         )

@@ -131,15 +131,15 @@ def _last_arrival_s(service: Service, street: Street) -> float:
 
 
 def _unknown_at_site() -> ApiError:
-    message = N_("A site of your circle does not know this computer, and turns it away.")
+    message = N_("A site of your circle does not know your Lichen, and turns it away.")
     hint = N_("Ask its host to update Lichen, or to connect to another computer of the circle.")
     return ApiError("refused", message, hint)
 
 
 def _alone_for(seconds: float) -> ApiError:
     message = N_many(
-        "This computer has reached no other computer of your circle for {n} day.",
-        "This computer has reached no other computer of your circle for {n} days.",
+        "Your Lichen has reached no other computer of your circle for {n} day.",
+        "Your Lichen has reached no other computer of your circle for {n} days.",
         int(seconds // DAY_S),
     )
     hint = N_(

@@ -3,11 +3,14 @@
 import shutil
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from running_peers import Process
 
 from lichen.cli.exits import Exit
+from lichen.features.recovery import progress
+from lichen.features.recovery.api.comeback import Unheard
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
@@ -90,3 +93,12 @@ def test_a_running_peer_restarts_with_the_backup(at_home: Any, stick: Path, tmp_
     finally:
         peer.end()
     assert encode_secret_file(ME).split('"private": "')[1][:40] not in peer.err.read_text()
+
+
+def test_the_status_names_the_computers_that_have_not_answered(
+    at_home: Any, stick: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    unheard = Unheard({WALLET.id: "Dee"}, is_alone=False, has_duties=False)
+    monkeypatch.setattr(progress, "read_unheard", AsyncMock(return_value=unheard))
+    at_home("restore", stick, stdin=WORDS)
+    assert "Dee (" in at_home("identity", "status").err

@@ -286,9 +286,10 @@ def _print_terms(session: Session, status: api.HostingStatus) -> None:
     for standby in status.standbys:
         if sentence := last_sync(standby, WORDS):
             out.text(sentence)
+    has_poster_problem = any(problem.check == "poster" for problem in status.problems)
     if status.ends_at is not None:
         out.text(wording.end_notice(status.ends_at, WORDS))
-    elif not status.posters and all(problem.check != "poster" for problem in status.problems):
+    elif status.site.origin and not (status.posters or has_poster_problem):
         out.info(_("To let a poster lead here: lichen host agree CIRCLE"))
 
 

@@ -24,6 +24,7 @@ from secrets import token_hex
 
 import msgspec
 
+from lichen.appkit.indexing import has_own_minutes
 from lichen.features.invites.friend_links import REFUSALS, FriendLinks
 from lichen.features.invites.nearby.exchange import Offer
 from lichen.features.invites.posters.helper import Helper, HelperReply
@@ -314,11 +315,11 @@ class OpenInvitations(Part):
         circles = self._peer.circles
         # The lock under which the requests of posters are recorded, too.
         async with self._context.lock("helper"):
-            await circles.folded()
+            is_indexed = await has_own_minutes(self._peer)
             circle_id = self._circle_ids.get(request.poster, "")
             circle = await asyncio.to_thread(circles.get, circle_id)
             # Until the own feed is indexed, a request that is recorded already could be overlooked.
-            if circle is None or not await asyncio.to_thread(circles.has_feed, self._peer.id):
+            if circle is None or not is_indexed:
                 raise ApiError("failed", REFUSALS["failed"])
             if options.get("wants") == "withdrawal":
                 if await asyncio.to_thread(self._is_waiting, circle, request):

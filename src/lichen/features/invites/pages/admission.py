@@ -42,7 +42,8 @@ SHOWN_MAX = 300
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     """List the waiting requests, or with ``?declined`` the declined ones, newest first.
 
-    ``?admitted=N`` says how many people the form has just admitted.
+    ``?admitted=N`` says how many people the form has just admitted, and ``cleared`` that nobody
+    was left waiting then.
     """
     circle = await visit.peer.circles.find(required_circle_id(visit))
     path = circle_path(circle.id)
@@ -99,7 +100,8 @@ def _ticked_among(visit: OwnVisit, listed: list[api.PosterRequestRow]) -> set[st
     """
     if visit.form.get("act") == "all":
         return set(visit.form.get("shown", "").split())
-    is_single = not (visit.form or visit.query) and len(listed) == 1
+    may_be_left_over = bool(visit.query) and "cleared" not in visit.query
+    is_single = not (visit.form or may_be_left_over) and len(listed) == 1
     if is_single and not (listed[0].has_namesake or listed[0].was_removed):
         return {listed[0].feed}
     return set(ticked(visit))
@@ -120,10 +122,9 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     if not people:
         raise ApiError("usage", N_("Tick at least one person."))
     client = OfflineClient(visit.service)
-    path = f"{circle_path(circle_id)}/requests"
     if act == "decline":
         await api.DeclineRequests(circle_id, people).call(client)
-        return Moved(f"{path}?admitted=0")  # the query keeps a remaining request from being ticked
+        return await _back_to_requests(client, circle_id, 0)
     as_new = "as-new" in visit.form
     rows = (
         [] if as_new else await api.ListPosterRequests(circle_id, with_declined=True).call(client)
@@ -136,7 +137,15 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     if returning:
         first = next(iter(returning.values()))
         return Moved(_replacement_path(circle_id, first, len(admitted.people)))
-    return Moved(f"{path}?admitted={len(admitted.people)}")
+    return await _back_to_requests(client, circle_id, len(admitted.people))
+
+
+async def _back_to_requests(client: OfflineClient, circle_id: MsgId, admitted_count: int) -> Moved:
+    """Lead back to the list after an answer, with the query that ``show_requests`` reads."""
+    query = {"admitted": admitted_count}
+    if not await api.ListPosterRequests(circle_id).call(client):
+        query["cleared"] = 1
+    return Moved(f"{circle_path(circle_id)}/requests?{urlencode(query)}")
 
 
 def _replacement_path(circle_id: MsgId, row: api.PosterRequestRow, admitted_count: int = 0) -> str:

@@ -31,6 +31,7 @@ from typing import Literal
 
 import msgspec
 
+from lichen.appkit.indexing import has_own_minutes
 from lichen.features.invites.friend_links import REFUSALS, FriendLinks
 from lichen.features.invites.posters.keys import keyless, send_keys, stewards_of
 from lichen.features.invites.posters.rooms import RoomListings, RoomReturn
@@ -369,8 +370,7 @@ class Helper(Part):
         circles = self._peer.circles
         # With the lock, two calls with the same request cannot both forward it.
         async with self._context.lock("helper"):
-            await circles.folded()
-            is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
+            is_indexed = await has_own_minutes(self._peer)
             circle = await asyncio.to_thread(circles.get, circle_id)
             # Only the indexed own feed shows whether the request was forwarded before.
             if circle is None or not is_indexed:

@@ -29,6 +29,7 @@ from secrets import token_hex
 
 from msgspec.structs import replace
 
+from lichen.appkit.indexing import has_own_minutes
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.posters.helper import Helper
@@ -68,8 +69,8 @@ from lichen.text.lines import clean_line
 from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S
 
-PEOPLE_PER_ENTRY = 10
-"""How many people with the longest names fit into one entry of private minutes."""
+PEOPLE_PER_ENTRY = 8
+"""How many people fit into one entry of private minutes, with permits and the longest names."""
 DECLINED_MAX = 5_000
 """How many declined requests are remembered.
 
@@ -509,7 +510,7 @@ async def stewarded_circle(service: Service, text: str) -> Circle:
     circle_id = (await circles.find(text)).id
     # An entry names the one before it, so none may be written while own entries are not indexed.
     # The circle is read again after this check, since indexing may have just ended.
-    if not await asyncio.to_thread(circles.has_feed, own_id):
+    if not await has_own_minutes(service.peer_for("")):
         message = N_("Some messages of this circle are not indexed yet.")
         raise ApiError("refused", message, N_("Try again in a moment."))
     circle = await circles.find(circle_id)

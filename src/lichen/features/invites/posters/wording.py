@@ -80,7 +80,7 @@ def cautions(request: PosterRequestRow) -> list[str]:
     # The six digits of an open invitation on a Wi-Fi are agreed by both sides. With a poster, an
     # impostor could try keys until they get the same digits. So it matters how a request came.
     if request.is_among_nearby:
-        texts.append(N_("Asks by poster, not on this Wi-Fi"))
+        texts.append(N_("Asks by poster"))
     if request.was_removed:
         texts.append(N_("Was removed earlier"))
     return texts

@@ -34,7 +34,7 @@ from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
-from lichen.features.recovery.commands.newest import newest_message_lines
+from lichen.features.recovery.commands.newest import newest_message_lines, unheard_lines
 from lichen.features.recovery.commands.restore_command import warn_after_restore
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
 from lichen.node.errors import ApiError
@@ -306,7 +306,8 @@ async def status_command(session: Session) -> None:
     # ``publishing_words`` says what publishing waits for, and is empty if it is allowed.
     for line in publishing_words(status) or [_("You can publish.")]:
         session.out.info(line)
-    for advice in _next_steps(returned, is_running=status.is_running):
+    warning = unheard_lines(returned.unheard) if returned.unheard else []
+    for advice in (*warning, *_next_steps(returned, is_running=status.is_running)):
         session.out.info(advice)
 
 
@@ -318,7 +319,7 @@ def _describe_answer(peer: str, returned: api.IdentityStatus) -> str:
         if peer in returned.holders:
             return _("has as many of your messages as this computer")
         if returned.is_guarded and returned.newest:
-            return _("lacks your newest message")
+            return _("lacks your newest message, and must get it from another computer")
     return _("has answered")
 
 

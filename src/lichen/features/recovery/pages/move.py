@@ -14,6 +14,7 @@ and ``digest``, a hash of the entries. The move is refused if the entries have c
 *task* is something that is not taken over, such as a membership.
 """
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -29,6 +30,7 @@ from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Wat
 from lichen.node.later import later
 from lichen.node.recovery.checked_words import is_checked
 from lichen.node.recovery.move_state import LOST
+from lichen.people.faces import Face
 from lichen.words import N_, moment_at
 
 if TYPE_CHECKING:
@@ -176,9 +178,26 @@ async def show_done(visit: OwnVisit) -> Answer:
         "texts": texts,
         # Whether the owner has checked the recovery words of the new key.
         "is_checked": is_checked(service.store.local, service.keyring.id),
-        "faces": await visit.peer.faces(_people_of(last_move)),
+        "faces": await _faces_before(visit, last_move),
     }
     return Shown("web/recovery/move_done.html", data)
+
+
+async def _faces_before(visit: OwnVisit, move: api.MoveResult) -> dict[FeedId, Face]:
+    """Return the faces of the people in a move, as the circles of the old identity show them.
+
+    The new identity is in no circle yet, so it would lack every name that was given only there.
+    """
+    peer = visit.peer
+    people = _people_of(move)
+    faces = await peer.faces(people)
+    await peer.circles.folded()
+    circles = await asyncio.to_thread(peer.circles.of, move.old)
+    for circle in reversed(circles):  # the oldest circle wins
+        if circle.group and (members := people & circle.ever_members):
+            in_circle = await peer.faces(members, circle=circle)
+            faces |= {feed: in_circle[feed] for feed in members}
+    return faces
 
 
 async def submit_claim(visit: OwnVisit) -> Answer:

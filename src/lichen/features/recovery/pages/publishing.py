@@ -14,17 +14,23 @@ enforces nothing. ``program/pages/status.py`` also serves the page as ``/publish
 devices and scripts can read it, and handles its forms.
 """
 
+import asyncio
+
 import msgspec
+from msgspec.structs import replace
 
 from lichen.api.pause import SENTENCES
 from lichen.features.recovery.api.comeback import IdentityStatus
 from lichen.features.recovery.progress import newest_own, read_identity_status
-from lichen.features.recovery.unheard import read_unheard
+from lichen.features.recovery.unheard import read_unheard, witnesses
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
+from lichen.node.runtime.feature import used_features
+from lichen.node.runtime.service import Service
 from lichen.node.signing.status import guard_progress
 from lichen.people.faces import Face
+from lichen.people.network import FOLLOWS
 from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
 PROGRESS = "/recovery/progress"
@@ -50,7 +56,7 @@ class Comeback(msgspec.Struct, frozen=True):
     False with a proxy, with which the peer cannot announce itself.
     """
     faces: dict[FeedId, Face]
-    """The name and picture of everybody in ``people`` and ``offered``."""
+    """The name and picture of everybody in ``people``, ``offered`` and ``awaited``."""
     is_behind: bool
     """A peer reports own messages that are not here."""
     members: RestoredMembers | None
@@ -60,6 +66,13 @@ class Comeback(msgspec.Struct, frozen=True):
 
     A *beep* is a broadcast on the local network that only they recognise. The page offers to turn
     it on.
+    """
+    awaited: tuple[FeedId, ...] = ()
+    """The circles' computers that the guard has not heard from, if they are not listed above."""
+    has_asked_everybody: bool = False
+    """The circles' computers and the followed people have all answered, and the guard stays.
+
+    That is so in a circle of two, and on a host. The owner then has to decide.
     """
 
 
@@ -71,6 +84,10 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
     # In the mode "listen", the peer hears others on the local network, but stays silent.
     is_hidden = status.lan_mode == "listen" and not status.has_proxy
     has_computers = bool(visit.service.circle_feeds.computers())
+    unheard = returned.unheard if returned.is_guarded else None
+    missing = [f for f in unheard.computers if f not in unheard.once_hosted] if unheard else []
+    awaited = tuple(feed for feed in missing if feed not in people and feed not in offered)
+    has_heard_circles = bool(has_computers and unheard and not unheard.is_alone and not missing)
     return Comeback(
         returned=returned,
         people=people,
@@ -78,13 +95,35 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
         rooms=status.rooms,
         is_hidden=is_hidden,
         would_be_found=is_hidden and has_computers and not visit.service.lan.allows_beeps,
-        faces=await visit.peer.faces([*people, *offered]),
+        faces=await visit.peer.faces([*people, *offered, *awaited]),
         is_behind=bool(visit.service.shell.core.own_feed.unmet),
-        # The restore has saved this as a setting, so that it outlasts the restart.
-        members=msgspec.convert(
-            visit.service.store.local.setting(RESTORED), RestoredMembers | None
-        ),
+        members=_restored_members(visit.service),
+        awaited=awaited,
+        has_asked_everybody=has_heard_circles and not await _may_be_confirmed(visit),
     )
+
+
+async def _may_be_confirmed(visit: OwnVisit) -> bool:
+    """Return whether the guard is getting on by itself, or friends outside circles could end it."""
+    service = visit.service
+    guard = service.shell.core.own_feed
+    if guard.unmet or guard.opens_at is not None:
+        return True
+    relations = await asyncio.to_thread(visit.peer.relations)
+    followed = {feed for feed, relation in relations.items() if relation == FOLLOWS}
+    return bool(followed.difference(service.circle_feeds.needs.fellows, witnesses(service)))
+
+
+def _restored_members(service: Service) -> RestoredMembers | None:
+    """Return the report of a host's restore, without the lack of a site that has been set since."""
+    # The restore has saved this as a setting, so that it outlasts the restart.
+    members = msgspec.convert(service.store.local.setting(RESTORED), RestoredMembers | None)
+    # A site that lacks only its certificate has had its address all along.
+    if members is None or members.site_lacks == "certificate":
+        return members
+    sites = (feature.hosted_site for feature in used_features(service))
+    has_address = any(site(service).origin for site in sites if site)
+    return replace(members, site_lacks=None) if has_address else members
 
 
 async def publishing_page(
