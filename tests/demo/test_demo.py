@@ -111,6 +111,7 @@ def post_round_a_cut(browser: httpx.Client) -> None:
     posts = press(browser, "posts")
     assert posts.url.path == "/"
     assert "&lt;b&gt;Hello" in posts.text
+    assert "recovery words" not in posts.text
     assert "&lt;b&gt;Hello" not in press(browser, "street").text
 
 

@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -50,8 +49,8 @@ def empty_machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @contextmanager
-def making(goal: str, terminals: Terminals, last_line: str) -> Iterator[str]:
-    """Run a goal with the installed Lichen, yield what it prints first, and press Ctrl-C."""
+def making(goal: str, terminals: Terminals) -> Iterator[subprocess.Popen[str]]:
+    """Run a goal with the installed Lichen, and press Ctrl-C after the block."""
     with subprocess.Popen(
         ["make", goal, f"BIN={Path(sys.executable).parent}", "RUNNABLE="],
         cwd=DOCS.parent,
@@ -62,7 +61,7 @@ def making(goal: str, terminals: Terminals, last_line: str) -> Iterator[str]:
         process_group=0,
     ) as make:
         try:
-            yield read_until(make, last_line)
+            yield make
         finally:
             os.killpg(make.pid, signal.SIGINT)
             make.communicate()
@@ -73,20 +72,22 @@ def test_the_table_works_in_a_demo_and_make_run_is_real_afterwards(tmp_path: Pat
     with ExitStack() as stack:
         terminals = Terminals(tmp_path, stack)
         browser = stack.enter_context(httpx.Client(trust_env=False, timeout=60))
-        with making("demo", terminals, "Ctrl-C") as printed:
+        with making("demo", terminals) as make:
+            printed = read_until(make, "Ctrl-C")
             assert "LICHEN_HOME" not in printed
+            assert "Try in another terminal" not in printed
             link, origin = re.findall(r"((http://\S+)/enter/\S+)", printed)[0]
             assert "url=/demo" in browser.get(link).text
-            while 'data-kind="busy"' in browser.get(f"{origin}/demo").text:
-                time.sleep(0.5)
+            read_until(make, "Try in another terminal")
+            assert 'data-kind="busy"' not in browser.get(f"{origin}/demo").text
             for row, command in COMMANDS.items():
                 output = terminals.run(f"lichen {command}\n")
                 assert OUTPUTS[row] in output, row
                 assert not re.search(": lichen (?!demo)", output), "a hint leads out of the demo"
             assert "<bdi>Hello</bdi>" in browser.get(f"{origin}/demo").text
         assert not list(tmp_path.rglob("secret"))
-        with making("run", terminals, "http://127.0.0.1") as printed:
-            assert "Created a new identity" in printed
+        with making("run", terminals) as make:
+            assert "Created a new identity" in read_until(make, "http://127.0.0.1")
     (secret,) = tmp_path.rglob("secret")
     assert secret.parent == tmp_path / ".local/share/lichen"
     assert read_binding(secret.parent).network_key == network_key_default()

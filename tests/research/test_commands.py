@@ -155,7 +155,8 @@ def test_reproduce_prints_paper_ours_tolerance_and_pass(lichen: Lichen) -> None:
         "ours",
         "tolerance",
         "pass",
-        "4.33 [R]",
+        "our earlier program",
+        "4.33",
         "source:",
         "gate:",
     ):
@@ -207,6 +208,7 @@ def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
     assert re.search(r"swizzle +\d+ s +Clog links one after the other", first.out)
     assert re.search(r"each rule was checked:\n +\d+  \w", first.err)
     assert "nothing to shrink" not in first.err
+    assert "Nothing to check" not in first.err
     assert "nothing to shrink" in lichen("lab", "replay", "7", "--shrink").err
     report, looks = map(
         msgspec.json.decode, lichen("lab", "replay", "7", "--json").out.splitlines()

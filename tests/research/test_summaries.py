@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import ResultRow, Run, Values, perform
-from lichen.research.report.labels import run_label
+from lichen.research.report.labels import cell, run_label
 from lichen.research.report.page import report
 from lichen.research.report.summaries import summary
 from lichen.words import words_for
@@ -70,6 +70,18 @@ def test_only_errors_that_occur_under_loss_are_mentioned() -> None:
     assert re.search(r"names, coordinated: 0 pairs of adjacent leaders, [1-9]\d* peers", noisy)
     tree = summary([perform(EXPERIMENTS["broadcast"], 1, {"peers": 200})], ENGLISH)
     assert re.search(r"acknowledged tree reaches \d\d\.\d %, flooding reaches 100\.0 %", tree)
+
+
+def test_a_summary_writes_a_figure_as_the_table_does() -> None:
+    run = perform(EXPERIMENTS["broadcast"], 1, {"peers": 500})
+    for row in run.results:
+        assert f"{cell('bits_each', row['bits_each'], ENGLISH)} bits" in summary([run], ENGLISH)
+
+
+def test_a_single_draw_of_failing_peers_is_called_one() -> None:
+    run = perform(EXPERIMENTS["topology"], 1, {"peers": 100})
+    assert "one random draw" in summary([run], ENGLISH)
+    assert "one random draw" not in summary([run, run], ENGLISH)
 
 
 def test_labels_say_what_differs_between_experiments() -> None:

@@ -58,6 +58,7 @@ class Terminals:
             self.peer.send_signal(signal.SIGINT)
             output, _ = self.peer.communicate()
             assert self.peer.returncode == 0, output
+            self.peer = None
 
     def _open(self, command: list[str], **variables: str) -> subprocess.Popen[str]:
         process = subprocess.Popen(

@@ -106,6 +106,27 @@ def test_for_a_hosted_reader_it_is_at_their_host(
     visit(scene)
 
 
+def test_a_newcomer_does_not_undo_a_delivery(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        peer = site.service.peer_for("")
+        bert, cleo = (writer(seed).id for seed in (1, 2))
+        monkeypatch.setattr(type(peer), "hosts", lambda _: {cleo: site.own})
+        group = (await peer.groups.create()).id
+        await peer.groups.invite(group, [bert])
+        before = await peer.groups.publish(POST, group)
+        await peer.groups.invite(group, [cleo])
+        after = await peer.groups.publish(POST, group)
+        for reader in (bert, cleo):
+            site.service.shell.copies.save(reader, after.sequence)
+            watch = asking(site, of=f"{before.sequence},{after.sequence}")
+            copies: Any = await delivery.watch_copies(watch)
+            assert [entry["text"] for entry in copies.values()] == ["Delivered", "Sent"]
+
+    visit(scene)
+
+
 def test_a_group_is_warned_only_if_nobody_is_reached(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(seed) for seed in range(1, delivery.NAMES_MAX + 3)]

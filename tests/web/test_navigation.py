@@ -6,6 +6,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import api as circles
 from lichen.program.web_app import WEB_APP
 from lichen.system import features
 from lichen.web.navigation import Tab
@@ -101,6 +103,7 @@ def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
     "use",
     [
         "offer",
+        "offer in a circle",
         "deal",
         "account",
         *(pytest.param(kind, marks=NEEDS_GIT) for kind in ("repository", "private repository")),
@@ -114,7 +117,11 @@ def test_a_place_appears_once_the_owner_uses_it(visit: Play, writer: Any, use: s
         await site.receive(anna)
         await site.call("social.follow", {"id": anna.id})
         assert await menu_of(site) == ALWAYS
+        circle = None
+        if use == "offer in a circle":
+            circle = (await circles.Create("Mill", True).call(OfflineClient(site.service))).id
         method, request = {
+            "offer in a circle": ("market.add", {"title": "Saw", "way": "lend", "circle": circle}),
             "offer": ("market.add", {"side": "need", "title": "A ladder"}),
             "deal": ("market.accept", {"offer": offer}),
             "account": ("market.accounts.propose", {"people": [anna.id], "limit": "5 kg"}),

@@ -156,6 +156,7 @@ async def test_hosted_members(open_peer: Any, until: Any, tmp_path: Path) -> Non
 def test_search_names_the_switch_while_it_hides_posts(visit: Any) -> None:
     async def scene(site: Any) -> None:
         await site.post(SWITCH, {"on": "no"})
+        assert "were not searched" not in (await site.get("/search?q=ripe")).text
         await site.call("social.post", {"text": "Ripe quinces"})
         for page in await site.get("/search?q=ripe"), await site.post("/search", {"q": "rip"}):
             assert "quinces" not in page.text

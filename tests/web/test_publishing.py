@@ -90,6 +90,11 @@ def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
     async def decide(site: Any, notice: str, sentence: str) -> None:
         for path in ("/people", "/settings", "/publishing"):
             assert notice in (await site.get(path)).text
+        banner = (await site.get("/people")).text.partition('id="pause"')[2].partition("</div>")[0]
+        assert banner.count("Publishing is paused") == 1
+        for page in (await site.get("/status"), await site.post("/write", {"text": "Hello"})):
+            assert page.text.count(notice) == 1
+            assert 'href="/publishing"' in page.text
         assert (await site.get("/-/health")).json() == {"status": "paused"}
         assert (await site.post("/publishing", {"words": "yes"})).status_code == 400
         await site.post("/publishing", {"words": sentence})

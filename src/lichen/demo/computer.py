@@ -6,6 +6,7 @@ from contextlib import AbstractAsyncContextManager, AsyncExitStack, contextmanag
 from typing import Protocol
 
 from lichen.api.sessions import LOCAL_API
+from lichen.apps.social.pages import tips
 from lichen.demo import script
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
@@ -68,6 +69,8 @@ class Computer:
             self.feed = service.keyring.id
             observe(service)
             service.store.local.set_setting(DEMO_SETTING, True)
+            for tip in tips.FOR_KEEPING:
+                tips.end_tip(service.peer_for("social"), tip)
             if self.name != script.VISITOR:  # or each demo would leave seven more cookies
                 number = script.EVERYBODY.index(self.name)
                 service.store.local.set_setting(COOKIE_SETTING, f"@demo-{number}")

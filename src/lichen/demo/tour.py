@@ -48,9 +48,13 @@ class Tour:
         jobs = (self.street.setup, self.player.setup, self.repository.setup)
         return [job for job in jobs if job.is_running]
 
+    async def until_ready(self) -> None:
+        """Wait until the neighbours' past is published, or has failed."""
+        await self.peers.changes.until(lambda: not self.unfinished_setup())
+
     async def _slow_down_when_ready(self) -> None:
         """Leave the links fast for the many round trips of the setup, unless a scene begins."""
-        await self.peers.changes.until(lambda: not self.unfinished_setup())
+        await self.until_ready()
         self.peers.links.slow_down()
 
     async def _wake_open_maps(self) -> None:

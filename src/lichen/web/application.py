@@ -329,6 +329,9 @@ class PageServer(ABC):
             drop_tracebacks(answer.variables.values())
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
+        errors = [value for value in answer.variables.values() if isinstance(value, ApiError)]
+        notices = frame.notices.besides([error.message for error in errors])
+        frame = msgspec.structs.replace(frame, notices=notices)
         data = {**answer.variables, "answers_form": is_form}
         # A form may have encrypted something for the old key of a person who has moved to a new
         # identity. The warning, which lists those keys from ``sealed_for``, is given once, so it

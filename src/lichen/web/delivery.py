@@ -8,7 +8,7 @@ are:
 
     waiting      no other computer has confirmed the message, nor has a private one left by radio
     on-its-way   it has left this computer, but is public or has pending readers
-    delivered    every reader has it
+    delivered    every reader has it, apart from those who joined its group later
 
 Two things weaken the evidence. Radio sends without any confirmation. And the peer of a *hosted*
 person runs on a host's computer, so its confirmation says nothing about their phone.
@@ -25,18 +25,20 @@ from lichen.appkit.blocks import withheld_from
 from lichen.appkit.forks import apart_among, fork_warnings
 from lichen.appkit.member_names import member_faces, private_circle_of
 from lichen.appkit.successors import second_keys
+from lichen.feed.boxes.groups import GroupId
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.node.interface.delivery_state import Delivery
 from lichen.node.interface.page import OwnVisit, Visit
+from lichen.node.private.memberships import Addition
 from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.feature_hooks import Broadcast
 from lichen.node.runtime.references import ReferencesView
 from lichen.node.runtime.service import Service
 from lichen.people.namesakes import distinct_name
 from lichen.store.log import Stored
-from lichen.store.views.rows import decode_value
+from lichen.store.views.rows import decode_row, decode_value
 
 WATCHED_MAX = 500
 """The most messages or people that one page can watch: more than any page shows."""
@@ -60,7 +62,7 @@ class DeliveryTexts:
     It caches names, keys and hosts without ever renewing them, so it must not be kept longer.
     """
 
-    __slots__ = ("_broadcast", "_hosts", "_names", "_peer", "_second_keys", "_words")
+    __slots__ = ("_additions", "_broadcast", "_hosts", "_names", "_peer", "_second_keys", "_words")
 
     def __init__(self, visit: Visit) -> None:
         self._peer = visit.peer
@@ -68,6 +70,8 @@ class DeliveryTexts:
         self._names: dict[FeedId, str] = {}
         self._second_keys: dict[str, dict[FeedId, FeedId]] = {}
         """By private group: the replaced keys among its readers, each with the new key."""
+        self._additions: dict[GroupId, dict[FeedId, Addition]] = {}
+        """By private group: when its members were added."""
         self._hosts: Mapping[FeedId, FeedId] | None = None
         """The host of each hosted person. None until it is needed."""
         self._broadcast = (
@@ -111,6 +115,7 @@ class DeliveryTexts:
         delivery = delivery and self._without_replaced_keys(delivery, stored.key)
         if delivery is None:
             return None
+        delivery = self._without_newcomers(delivery, stored)
         hosted = self._hosted_among(delivery.reached)
         if hosted:
             text, title = self._describe_hosted(delivery, hosted)
@@ -160,6 +165,30 @@ class DeliveryTexts:
         )
         if not (reached or pending):
             return None
+        return Delivery(delivery.state if pending else "delivered", reached, pending)
+
+    def _without_newcomers(self, delivery: Delivery, stored: Stored) -> Delivery:
+        """Leave out the pending and hosted readers who joined a group after the message.
+
+        Otherwise each newcomer would turn all earlier messages from "Delivered" back into "Sent".
+        They stay if the message has no other readers.
+        """
+        unconfirmed = {*delivery.pending, *self._hosted_among(delivery.reached)}
+        opened = self._peer.private.get(stored.key) if unconfirmed else None
+        if opened is None or opened.group is None:
+            return delivery
+        if opened.group not in self._additions:
+            self._additions[opened.group] = self._peer.groups.memberships.additions(opened.group)
+        timestamp = decode_row(stored).timestamp
+        newcomers = {
+            feed
+            for feed, addition in self._additions[opened.group].items()
+            if feed in unconfirmed and addition.is_after(stored.received_no, timestamp)
+        }
+        reached = tuple(feed for feed in delivery.reached if feed not in newcomers)
+        pending = tuple(feed for feed in delivery.pending if feed not in newcomers)
+        if not (reached or pending):
+            return delivery
         return Delivery(delivery.state if pending else "delivered", reached, pending)
 
     def _hosted_among(self, readers: Sequence[FeedId]) -> list[FeedId]:

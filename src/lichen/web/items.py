@@ -11,6 +11,7 @@ has the first of these headers:
     outbox-epoch    in a response: the peer's epoch; in a repeat: that of the first attempt
     outbox-result   in a response: one of the results below
     outbox-reason   in a response, unless done: a translated text, percent-encoded
+    outbox-question in a refusal: "replace" if the item would succeed without ``REPLACES_FIELD``
 
 The results are:
 
@@ -38,7 +39,7 @@ from starlette.responses import Response
 from lichen.appkit.dated_text import with_readable_dates
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Shown
-from lichen.node.items import Item, NotYetError
+from lichen.node.items import Item, NotYetError, OvertakenError
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import finish
 from lichen.store.errors import StoreError, StoreReadFailed, StoreWriteFailed
@@ -79,6 +80,8 @@ class Outcome(msgspec.Struct, frozen=True):
     """Why the item is not done, as a phrase that ``report`` translates."""
     shown: Shown | None = None
     """The page to send as the body, or None for an empty response."""
+    is_overtaken: bool = False
+    """The item was refused only because it would replace a newer answer of its sender."""
 
 
 async def carry_out(request: Request, visit: OwnVisit, handle: Handle) -> Outcome:
@@ -94,6 +97,8 @@ def report(outcome: Outcome, visit: OwnVisit, response: Response) -> None:
     response.headers["outbox-result"] = outcome.result
     response.headers[EPOCH] = visit.service.store.local.epoch()
     response.headers["cache-control"] = "no-store"
+    if outcome.is_overtaken:
+        response.headers["outbox-question"] = "replace"
     if outcome.reason:
         reason = with_readable_dates(visit.words.translate(outcome.reason), visit.words)
         response.headers["outbox-reason"] = quote(reason[:REASON_CHARACTERS_MAX], errors="replace")
@@ -164,7 +169,8 @@ async def _attempt(item: Item, service: Service, handle: Handle) -> Outcome:
         return Outcome("later", (item.obstacle or failure).message)
     if was_indexing:  # what the page did not find may yet appear
         return Outcome("later", _INDEXING)
-    return Outcome("refused", failure.message, shown)
+    is_overtaken = isinstance(failure, OvertakenError)
+    return Outcome("refused", failure.message, shown, is_overtaken=is_overtaken)
 
 
 def _error_in(shown: Shown) -> ApiError | None:

@@ -60,7 +60,7 @@ from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
 from lichen.web.notices.rules import Arrangement
 from lichen.web.old_keys import OldReader
-from lichen.web.text.chat import for_reader, within_circle
+from lichen.web.text.chat import for_reader, with_namesakes_told_apart, within_circle
 from lichen.web.text.circle_links import show_circles
 from lichen.web.text.contact_links import contact_links, ordered_numbers
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
@@ -299,6 +299,7 @@ def _chat_voice(context: Context, text: str, key: MsgId | None = None) -> Markup
     """
     frame: Frame = context["frame"]
     markup = context["kept_texts"].chats.html(key or "", text)
+    markup = with_namesakes_told_apart(markup, partial(_namesake_addition, context))
     markup = for_reader(markup, frame.own, has_channels=not frame.state.get("is_private"))
     if frame.state.get("is_private") and (circle := context.get("circle")):
         markup = within_circle(markup, circle.id)
@@ -407,6 +408,14 @@ def bare_name(context: Context, feed: FeedId) -> str:
     """Return a feed's display name, or its short id if it has none."""
     known_face = _face_of(context, feed)
     return short_id(feed) if known_face is None or known_face.name is None else known_face.name
+
+
+def _namesake_addition(context: Context, feed: FeedId) -> str:
+    """Return what follows a name to tell it from a fellow member's; empty if nothing has to."""
+    known_face = _face_of(context, feed)
+    if known_face is None or known_face.name is None:
+        return ""
+    return distinct_name(feed, known_face, context["frame"].words).removeprefix(known_face.name)
 
 
 def _face_of(context: Context, feed: FeedId) -> Face | None:

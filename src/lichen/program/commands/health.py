@@ -36,11 +36,18 @@ async def health_command(session: Session, ready: bool) -> int:
     The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
     causes and remedies, run lichen doctor.
     """
-    health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
+    has_timed_out = False
+    try:
+        health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
+    except TimeoutError:
+        has_timed_out = True
+        health = Health("unreachable")
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
     warn_if_retired(session.out, session.home)
-    if health.status == "unreachable" and session.home.server_kind is not None:
+    if has_timed_out:
+        session.out.info(_("Lichen has not answered in time. It may be busy, so try again later."))
+    elif health.status == "unreachable" and session.home.server_kind is not None:
         error = silent_server_error(session)
         session.out.info(error.words if error else not_running_words(session))
     if health.backlog:
@@ -69,18 +76,19 @@ async def _print_standbys(session: Session) -> None:
 
 async def is_peer_reachable(session: Session) -> bool:
     """Return whether a running peer answers, without opening the data folder."""
-    return await _ask(session, ready=False) is not None
+    try:
+        return await _ask(session, ready=False) is not None
+    except TimeoutError:
+        return False
 
 
 async def _ask(session: Session, *, ready: bool, warns: bool = False) -> Health | None:
+    """Return the running peer's health, or None if nobody listens. Raises TimeoutError."""
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
-    try:
-        async with (
-            asyncio.timeout(ANSWER_S_MAX),
-            running_peer(session.home) as peer,
-            session.checking(peer if warns else None),
-        ):
-            return await GetHealth(ready=ready).call(peer) if peer else None
-    except TimeoutError:
-        return None
+    async with (
+        asyncio.timeout(ANSWER_S_MAX),
+        running_peer(session.home) as peer,
+        session.checking(peer if warns else None),
+    ):
+        return await GetHealth(ready=ready).call(peer) if peer else None

@@ -288,8 +288,8 @@ def _sweep(
 
 
 MARKS = _(
-    "Marks: S read in the source; M remembered only, not checked; R our own formula or "
-    "earlier result. A tolerance without a value is our own target."
+    "Marks: S read in the source; M remembered only, not checked; R computed by us from a "
+    "formula. A tolerance without a value is our own target."
 )
 ORIGINS = {
     Origin.PUBLISHED: _("Published values, read in a source: {passed} of {count} met."),
@@ -400,14 +400,15 @@ def _show_table(out: Output, table: Table, rows: Sequence[Row]) -> None:
     out.text(_("gate: {words}").format(words=_(table.gate)))
     if table.note:
         out.text(_("note: {words}").format(words=_(table.note)))
-    header = [_("figure"), _("paper or law"), _("before"), _("ours"), _("tolerance"), _("pass")]
+    references = [_("paper or formula"), _("our earlier program")]
+    header = [_("figure"), *references, _("ours"), _("tolerance"), _("pass")]
     out.table(header, [_cells(row) for row in rows])
     out.text("")
 
 
 def _cells(row: Row) -> list[str]:
     paper = "" if row.published is None else f"{row.published:g} [{row.mark or 'R'}]"
-    before = "" if row.before is None else f"{row.before:g} [R]"
+    before = "" if row.before is None else f"{row.before:g}"
     verdict = {True: _("pass"), False: _("FAIL"), None: "-"}[row.passes]
     name = row.description or row.label
     return [name, paper, before, f"{row.ours:.4g}", row.tolerance or "-", verdict]
@@ -584,10 +585,11 @@ def _judge_checks(out: Output, tally: "Tally", idle: list[str], count: int) -> i
         out.line_of_json({"looks": dict(sorted(tally.counts.items())), "idle": [*idle]})
     looks = "".join(f"\n{number:>8}  {name}" for name, number in sorted(tally.counts.items()))
     out.info(_("How often each rule was checked:") + looks)
-    if not idle:
+    # One run never meets the case of every rule.
+    if not idle or count == 1:
         return Exit.DONE
     out.info(_("Nothing to check in any run:") + "".join(f"\n  {name}" for name in idle))
-    return Exit.DONE if count == 1 else Exit.PARTLY_DONE
+    return Exit.PARTLY_DONE
 
 
 @command(

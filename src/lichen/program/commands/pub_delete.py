@@ -10,7 +10,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.refs import is_blob_id
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, is_missing_method
 from lichen.rooms.requests import Delete, Deleted, PreviewDelete
 
 
@@ -29,8 +29,9 @@ from lichen.rooms.requests import Delete, Deleted, PreviewDelete
 async def delete_command(session: Session, target: str, is_sure: bool, is_dry_run: bool) -> None:
     """Delete the messages and files of a banned id, or one file.
 
-    They stay away while the ban lasts, and a single file for good. Of a banned id's files, those
-    that another stored feed names are kept. The command shows the numbers, and asks first.
+    They stay away while the ban lasts, and a single file until lichen blob want asks for it. Of a
+    banned id's files, those that another stored feed names are kept. The command shows the numbers,
+    and asks first.
     """
     out = session.out
     if not (out.is_json and is_sure) or is_dry_run:
@@ -63,7 +64,15 @@ async def _ask_pub(session: Session, request: PreviewDelete | Delete) -> Deleted
         open_pub_client(home, session.settings_in(home)) as client,
         pub_session.checking(client),
     ):
-        return await request.call(client)
+        try:
+            return await request.call(client)
+        except ApiError as error:
+            if not is_missing_method(error):
+                raise
+            # An older pub runs, or ``lichen start`` runs the pub's identity as an ordinary peer.
+            message = _("The running Lichen does not have this feature yet.")
+            hint = _("Stop it, and try again. This command also works on a stopped pub.")
+            raise ApiError(error.slug, message, hint) from error
 
 
 def _preview_lines(preview: Deleted) -> Iterator[str]:

@@ -403,6 +403,7 @@ def admin_command(session: Session, member: str | None) -> None:
         who = db.settings.site.id if member is None else parse_feed(member)
         if db.members.role(who) is None:
             raise usage_error(_("This id is not a member."))
+        db.make_space()
         url = f"{db.settings.site.url}/login?token={db.sessions.make_link(who)}"
     session.out.value({"url": url, "seconds": limits.SIGN_IN_S_MAX}, url)
 
@@ -498,6 +499,7 @@ def remove_command(session: Session, feed: str) -> None:
     """Remove a member, with aliases and open invites."""
     who = parse_feed(feed)
     with open_server_database(session, seeks_id=True) as db:
+        db.make_space()
         db.members.remove(who)
     session.out.value({"id": who, "role": None}, _("Saved."))
 
@@ -509,6 +511,7 @@ def ban_command(session: Session, feed: str, comment: str) -> None:
     """Remove somebody and refuse their connections. A pub also blocks them publicly."""
     who = parse_feed(feed)
     with open_server_database(session) as db:
+        db.make_space()
         db.members.ban(who, comment)
     session.out.value({"id": who, "isBanned": True}, _("Saved."))
 

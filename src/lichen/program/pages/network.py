@@ -117,13 +117,19 @@ async def show_network(visit: OwnVisit) -> Answer:
             "why": lambda peer: _why(choice_by_peer.get(peer), visit.words),
             "advice": advice,
             "hosted_count": reasons.count_hosted(service),
-            "has_circle": bool(service.circle_feeds.computers()),
+            "has_circle": _has_circle(visit),
             "reach": reached,
             "radio": radio.summary(visit),
             "lan_problems": service.lan.problems,
             "lan_advice": DENIAL if local_network.NEEDS_PERMISSION else "",
         },
     )
+
+
+def _has_circle(visit: OwnVisit) -> bool:
+    """Return whether there is anybody of a private circle to meet nearby."""
+    circle_feeds = visit.service.circle_feeds
+    return bool(circle_feeds.computers() or circle_feeds.needs.in_chat)
 
 
 def _choices(visit: OwnVisit) -> Choices:
@@ -246,6 +252,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         visit.service.lan.choice,
         reasons.count_hosted(visit.service),
         sorted(visit.service.circle_feeds.computers()),
+        _has_circle(visit),
         list(map(str, visit.service.lan.problems)),
         visit.service.peer_for("").introductions_version(),
         [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],

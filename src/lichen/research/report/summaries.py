@@ -17,6 +17,11 @@ def summary(runs: Sequence[Run], words: Words) -> str:
     text = read(runs, words) if read else ""
     if text and len(runs) > 1:
         text += " " + words.gettext("These figures are means over the seeds.")
+    elif text and "reach_accident" in runs[0].results[0]:
+        text += " " + words.gettext(
+            "The peers that fail are one random draw, which may hit a hub. "
+            "For a mean over several seeds, use: lichen lab sweep {experiment}"
+        ).format(experiment=runs[0].experiment)
     return text
 
 
@@ -155,7 +160,8 @@ def _election(runs: Sequence[Run], words: Words) -> str:
             "{way}: {conflicts} pairs of adjacent leaders, {undecided} peers undecided, {without} "
             "without a leader"
         ).format(
-            way=name_label(method, words), **_figures(row[3:], "conflicts", "undecided", "without")
+            way=name_label(method, words),
+            **_figures(row[3:], words, "conflicts", "undecided", "without"),
         )
         for method, row in means_by_method.items()
         if any(row[3:])
@@ -219,16 +225,17 @@ def _costs(means_by_method: dict[str, list[float]], methods: Iterable[str], word
     costs = (
         template.format(
             way=name_label(method, words),
-            **_figures(means_by_method[method], "messages", "bits", "rounds"),
+            **_figures(means_by_method[method], words, "messages", "bits", "rounds"),
         )
         for method in methods
     )
     return words.gettext("Cost: {ways}.").format(ways="; ".join(costs))
 
 
-def _figures(row: Sequence[float], *names: str) -> dict[str, str]:
+def _figures(row: Sequence[float], words: Words, *names: str) -> dict[str, str]:
+    """Return figures by name, written as in the table. NaN is a round that never came."""
     return {
-        name: f"{value:.0f}" if value >= 1000 else f"{value:.4g}"
+        name: figure(None if isnan(value) else value, words)
         for name, value in zip(names, row, strict=False)
     }
 

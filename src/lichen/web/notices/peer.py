@@ -41,8 +41,7 @@ def urgent_notices(visit: OwnVisit) -> Iterator[Notice]:
     """Yield the notices that every page has, since the owner can write on any of them."""
     service = visit.service
     if service.gate.reason() is Reason.PAUSED and (pause := service.store.pause):
-        title = N_("Publishing is paused")
-        yield Notice("pause", Urgency.STOPS_SENDING, title, pause.message, _ABOUT_PUBLISHING)
+        yield Notice("pause", Urgency.STOPS_SENDING, pause.message, button=_ABOUT_PUBLISHING)
     # Another SSB app has used this identity, and would fork the feed if it were used again. The
     # warning ends with the first message that is published here.
     if warning := service.predecessors.fork_warning():

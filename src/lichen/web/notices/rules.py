@@ -48,6 +48,14 @@ class Arrangement(msgspec.Struct, frozen=True):
         """Return a text that changes with the banner or the line, for an open page to compare."""
         return digest_of(repr(self))
 
+    def besides(self, errors: Collection[str]) -> Arrangement:
+        """Return the arrangement without a banner that repeats one of the page's error messages.
+
+        Home keeps its banner, which the open page would bring back anyway.
+        """
+        is_repeated = self.banner is not None and self.banner.title in errors
+        return Arrangement() if is_repeated and not self.is_home else self
+
 
 def by_urgency(notices: Iterable[Notice]) -> list[Notice]:
     """Return the notices, the gravest first and each name once. Equals keep their order.

@@ -5,7 +5,9 @@
 
 import { catchUp, drop, forget, marksOf, remember, save, saveOnLeaving } from "./chat_drafts.js";
 import { goToNewest, inTurn, list, path } from "./chat_lines.js";
-import { add, discard, fileOf, needsPage, sentDrafts, stored, texts } from "./outbox_store.js";
+import { boxOf, markLocated } from "./file_list.js";
+import { missingOf } from "./outbox_list.js";
+import { add, discard, fileOf, hasStoredText, needsPage, sentDrafts, stored, texts } from "./outbox_store.js";
 import { RETRY_MS } from "./reach.js";
 import { addFiles, hasUnfinished, refusedIn, takeUnfinished, uploadsEnded } from "./upload_rows.js";
 
@@ -106,10 +108,11 @@ function beginAnew() {
   isOnPeer = false;
 }
 
-// Puts a form of this chat into the outbox. `content` has further fields of the item; see outbox_store.js.
+// Puts a form of this chat into the outbox, and returns the item. `content` has further fields of the item;
+// see outbox_store.js.
 export function enqueue(body, content, uploads) {
   const title = document.getElementById("chat-title").textContent.trim();
-  add({ path: `${path}?part=1`, fields: Object.fromEntries(body), place: path, title, ...content }, uploads);
+  return add({ path: `${path}?part=1`, fields: Object.fromEntries(body), place: path, title, ...content }, uploads);
 }
 
 // Returns a name for each attached or unfinished file. An uploaded picture has none unless it is described.
@@ -141,9 +144,10 @@ function askToRemove(button) {
   button.scrollIntoView({ block: "nearest" });
 }
 
-// If the page closes before a message is in the outbox, its text remains as a draft.
-function keepUntilStored(body) {
-  const keep = () => saveOnLeaving(body);
+// If the page closes before a message is in the outbox, its text remains as a draft. If only files are
+// missing by then, a draft would show the text twice.
+function keepUntilStored(body, item) {
+  const keep = () => (hasStoredText(item) ? drop(body) : saveOnLeaving(body));
   addEventListener("pagehide", keep);
   stored().then(() => {
     removeEventListener("pagehide", keep);
@@ -160,8 +164,12 @@ function send() {
   const quoted = { answer: fields.answers.value, who, words: excerpt };
   const uploads = takeUnfinished(form);
   const names = fileNames(uploads);
-  enqueue(body, { label: labelOf(names), fileCount: names.length, quoted, drafts: marksOf(body) }, uploads);
-  keepUntilStored(body);
+  const item = enqueue(
+    body,
+    { label: labelOf(names), fileCount: names.length, quoted, drafts: marksOf(body) },
+    uploads,
+  );
+  keepUntilStored(body, item);
   beginAnew();
   showDraftState("");
   fields.text.focus();
@@ -175,9 +183,11 @@ function send() {
 export async function takeBack(item) {
   const files = await Promise.all(item.files.map((file) => fileOf(item, file).catch(() => null)));
   const joined = (name, between) => [item.fields[name], fields[name].value].filter(Boolean).join(between);
+  if (item.located) markLocated(boxOf(form), item.located);
   setContent(joined("text", "\n"), joined("attached", " "));
   addFiles(form, files.filter(Boolean));
-  if (item.lostCount || !files.every(Boolean)) warn(texts.lost);
+  if (item.lostCount) warn(`${item.reason} ${missingOf(item)}`);
+  else if (!files.every(Boolean)) warn(texts.lost);
   if (item.quoted.answer) showQuote(item.quoted);
   fields.text.focus();
   inTurn(saveDraft);

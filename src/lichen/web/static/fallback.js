@@ -2,6 +2,11 @@
 //
 // Scripts share the work on a form: one uploads the photo, another sends the text. So after a failure
 // none of them sees a form being sent. Styles tell the two states apart by data-scripts on <html>.
+//
+// A *tap* is a form that the outbox would take. If it goes out as a plain form, because a script has failed or
+// reach.js has not run yet, a bad line leads to the browser's error page. So it is noted here, and a later
+// page reports it.
+//
 // This is a classic script, so that it runs before all others, and in browsers that cannot parse them.
 
 (() => {
@@ -12,6 +17,7 @@
   const folder = `${location.origin}/static/`;
   let hasFailed = false;
   let press = null;
+  let lastTap = null; // {form, key} of the newest note
 
   const fieldsOf = (form) => JSON.stringify([...new FormData(form)]);
 
@@ -50,8 +56,31 @@
     if (String(source).includes(folder)) fail();
   }
 
+  const isTap = ({ target, submitter }) =>
+    target.matches("[data-tap]") || (submitter && submitter.matches(".poll-row, .chat-composer [data-send]"));
+
+  // Writes what `noteSent` of sent_form.js does, except the texts, which would need the outbox's key.
+  function noteTap(form) {
+    const { owner } = document.querySelector("meta[name=outbox]").dataset;
+    const id = `${Date.now()}-${crypto.getRandomValues(new Uint32Array(1))}`;
+    const key = `unsent ${owner} ${id}`;
+    const action = form.getAttribute("action");
+    const note = { key, owner: "device" in root.dataset && owner, page: location.pathname, action };
+    if (lastTap && lastTap.form === form) localStorage.removeItem(lastTap.key);
+    lastTap = { form, key };
+    localStorage.setItem(key, location.pathname + location.search);
+    sessionStorage.setItem("sent form", JSON.stringify(note));
+    form.addEventListener("formdata", ({ formData }) => formData.set("form-note", id), { once: true });
+  }
+
   function noteSubmit(event) {
     press = hasFailed ? null : { event, form: event.target, fields: fieldsOf(event.target) };
+    const isPlain = hasFailed || !root.hasAttribute("data-holds-forms");
+    try {
+      if (isPlain && isTap(event)) noteTap(event.target);
+    } catch {
+      // The storage is full or forbidden. The form must go out all the same.
+    }
     if (hasFailed) event.stopImmediatePropagation();
   }
 

@@ -21,10 +21,15 @@ function tellChanged(box) {
   field.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
+// Notes that the files in `markdown` say where they were made. The box warns of them while it has any.
+export function markLocated(box, markdown) {
+  for (const { link } of filesIn(markdown)) box.querySelector("[data-located]").dataset.located += ` ${link}`;
+}
+
 // Adds a file, from the peer's answer to its upload.
 export function attach(box, { markdown, located }) {
   const [{ link }] = filesIn(markdown);
-  if (located) box.querySelector("[data-located]").dataset.located += ` ${link}`;
+  if (located) markLocated(box, markdown);
   if (isSingle(box)) attachedOf(box).value = link;
   else if (!box.querySelector(`[data-link="${link}"]`)) attachedOf(box).value += ` ${markdown}`;
   tellChanged(box);

@@ -243,6 +243,9 @@ const isInUse = (element) =>
 
 const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();
+let outboxAnswerCount = 0;
+
+document.addEventListener("outbox-answer", () => outboxAnswerCount++);
 
 function partsOf(element) {
   const parts = [...element.querySelectorAll("[data-part]")];
@@ -257,9 +260,12 @@ async function refresh(element, version) {
   newest.set(id, version);
   if (dataset.version === version || fetching.has(id) || partsOf(element).every(isInUse)) return;
   fetching.add(id);
+  const answerCountBefore = outboxAnswerCount;
   const response = await ask(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html" } });
   const text = response?.ok ? await response.text().catch(() => "") : "";
   fetching.delete(id);
+  // This page may lack a tap that the peer has taken meanwhile, and that the outbox no longer shows.
+  if (outboxAnswerCount !== answerCountBefore) return refresh(element, newest.get(id));
   const page = new DOMParser().parseFromString(text, "text/html");
   dataset.version = page.getElementById(id)?.dataset.version ?? "";
   dropRepeatedRows(element, page);

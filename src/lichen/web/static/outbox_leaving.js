@@ -1,13 +1,14 @@
 // Asks before the user leaves items of the outbox behind: by signing out, or by leaving a page that
 // could not store them. iOS ignores "beforeunload", so the page's own links and forms wait here.
 //
-// data-leaves marks further forms and links, and may say what becomes of the items.
+// data-leaves marks further forms and links, if it says what becomes of the items. Whoever joins or signs in
+// beside the present user is not asked, since the items are not theirs.
 
 import { submit } from "./compat.js";
 import { copyOf, fillList } from "./outbox_list.js";
 import { needsPage, stored, texts, waiting } from "./outbox_store.js";
 
-const CHANGES_USER = /^\/(leave|switch|sign-in|join)(\/|$)/;
+const CHANGES_USER = /^\/(leave|switch)(\/|$)/;
 const ENDS_MEMBERSHIP = /^\/account\/move-out$|^\/circles\/moving-away$|.\/leave$/;
 const ALLOWED_MS = 10_000; // time for the browser to begin leaving
 
@@ -20,7 +21,7 @@ function warningOf(form) {
   // A form with the field "others" signs out the other browsers, and not this one.
   if (form.getAttribute("method") !== "post" || form.elements.others) return "";
   if (ENDS_MEMBERSHIP.test(pathname)) return texts.ends;
-  return form.dataset.leaves || (("leaves" in form.dataset || CHANGES_USER.test(pathname)) && texts.stays);
+  return form.dataset.leaves || (CHANGES_USER.test(pathname) && texts.stays);
 }
 
 // Lists the items in a dialog, and resolves to whether the user leaves anyway. After Escape it never

@@ -2,7 +2,17 @@
 // and for the modules of chats and cards. The list also has the lost notes of unsent_notes.js. This module
 // needs no network.
 
-import { canSend, discard, hasLeft, mayHaveArrived, resend, texts, watch } from "./outbox_store.js";
+import {
+  canSend,
+  discard,
+  hasLeft,
+  mayHaveArrived,
+  resend,
+  supersedes,
+  texts,
+  waiting,
+  watch,
+} from "./outbox_store.js";
 import { dismiss } from "./sent_form.js";
 import { keepSteady } from "./steady.js";
 import { watchLost } from "./unsent_notes.js";
@@ -10,6 +20,7 @@ import { watchLost } from "./unsent_notes.js";
 const openedAt = Date.now();
 const section = document.querySelector("[data-outbox-list]");
 const progress = new Map(); // by the ids of the items with files that this page is sending
+const waitedIds = new Set(); // of the items that this page has seen waiting
 let listed = [];
 let lost = [];
 
@@ -35,34 +46,55 @@ function stateOf(item) {
 const digitsOf = (number) => number.toLocaleString(document.documentElement.lang);
 const countOf = (text, count, item) =>
   text.replace("{all}", digitsOf(item.fileCount)).replace(/{\w+}/, digitsOf(count));
+const isolated = (name) => `\u2068${name}\u2069`; // a name may be written in the other direction
+
+// Returns the sentence that counts and names an item's lost files.
+export function missingOf(item) {
+  const count = countOf(texts.missing, item.lostCount, item);
+  return item.lostNames ? `${count} (${item.lostNames.map(isolated).join(", ")})` : count;
+}
+
 const isAllLost = (item) => item.lostCount > 0 && item.lostCount === item.fileCount && !item.fields.text.trim();
 
 // Returns the sentences that tell the user how far an item has got, and why it is not sent.
 export function statusOf(item, isOnItsWay = false) {
   const isSending = isOnItsWay || progress.has(item.id);
   const parts = isSending ? [texts.sending] : [stateOf(item), item.reason];
-  if (item.lostCount) parts.push(countOf(texts.missing, item.lostCount, item));
+  if (item.lostCount) parts.push(missingOf(item));
   if (item.isVolatile) parts.push(texts.volatile);
   else if (isSending && item.files.length) parts.push(texts.uploads);
   if (isSending && item.fileCount > 1) parts.push(countOf(texts.added, item.fileCount - item.files.length, item));
   return parts.filter(Boolean).join(" ");
 }
 
+// Whether a waiting tap takes the place of an earlier one in a list. Both are still sent, in their order.
+function covers(item, old) {
+  if (isStopped(item) || isStopped(old)) return false;
+  return item.isForm ? item.isAlone && old.place === item.place && old.at < item.at : supersedes(item, old);
+}
+
+// Discards an item with the taps that it covers, which the user no longer sees.
+async function discardRow(item) {
+  const covered = (await waiting()).filter((old) => covers(item, old));
+  await Promise.all([...covered, item].map(({ id }) => discard(id)));
+}
+
 function showActions(element, item) {
   const resendButton = element.querySelector("[data-resend]");
   const consentButton = element.querySelector("[data-consent]");
   const discardButton = element.querySelector("[data-discard]");
-  const isBetterDropped = isStopped(item) && Boolean(item.row || item.isNote || mayHaveArrived(item));
-  resendButton.hidden = !isStopped(item) || !canSend || Boolean(item.isFinal) || isAllLost(item);
+  const isBetterDropped = isStopped(item) && Boolean(item.row || item.isFinal || mayHaveArrived(item));
+  const maySend = isStopped(item) && canSend && !item.isFinal && !isAllLost(item);
+  resendButton.hidden = !maySend || Boolean(item.question);
   setText(resendButton, item.lostCount ? texts.without : texts.again);
   resendButton.classList.toggle("quiet", isBetterDropped || item.lostCount > 0);
   resendButton.onclick = () => resend(item);
-  consentButton.hidden = resendButton.hidden || !item.consent;
+  consentButton.hidden = !maySend || !item.consent;
   setText(consentButton, item.consent ?? "");
   consentButton.onclick = () => resend(item, { hasConsent: true });
   setText(discardButton, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
   discardButton.classList.toggle("quiet", !isBetterDropped);
-  discardButton.onclick = () => (item.isNote ? dismiss(item.id) : discard(item.id));
+  discardButton.onclick = () => (item.isNote ? dismiss(item.id) : discardRow(item));
 }
 
 // Fills in the parts that a row of the list, a bubble and a card have in common.
@@ -89,6 +121,7 @@ function rowOf(item) {
 export function fillList(list, items) {
   const rows = new Map([...list.children].map((row) => [row.dataset.item, row]));
   for (const item of items) {
+    if (items.some((later) => covers(later, item))) continue;
     describe(rows.get(item.id) ?? list.appendChild(rowOf(item)), item);
     rows.delete(item.id);
   }
@@ -97,7 +130,10 @@ export function fillList(list, items) {
 
 // A tap on this page is shown on its card, which a new row above it would move.
 const isOnCard = (item) => item.at >= openedAt && document.querySelector(`[data-steady][action="${item.place}"]`);
-export const isListed = (item) => Boolean(section) && !isOnCard(item);
+// A row that has waited on this page stays when it is refused, or it would seem to have been sent.
+const belongsHere = (item) =>
+  section.dataset.outboxList === "whole" || item.place === location.pathname || waitedIds.has(item.id);
+export const isListed = (item) => Boolean(section) && belongsHere(item) && !isOnCard(item);
 
 // Returns a lost note in the form of an item, for the list. What a closed page has left cannot be sent from
 // here. Without texts, nothing more is known of it.
@@ -124,6 +160,7 @@ function showList() {
 
 if (section) {
   watch((items) => {
+    for (const item of items) if (!isStopped(item)) waitedIds.add(item.id);
     listed = items.filter(isListed);
     showList();
   });

@@ -8,6 +8,7 @@
 
 import { withLock } from "./outbox_lock.js";
 import {
+  askAbout,
   canSend,
   change,
   discard,
@@ -51,11 +52,10 @@ const tellProgress = (item, fraction) => dispatch("outbox-progress", { item, fra
 // The steps below return something true if the item has moved on, and can be looked at again at once.
 
 // Leaves an item waiting after a failed attempt.
-async function postpone(item, reason = "", epoch = item.epoch) {
+async function postpone(item, { reason = "", epoch = item.epoch, isPutOff = false } = {}) {
   tellProgress(item, null);
-  if (!item.isLate || item.reason !== reason || item.epoch !== epoch) {
-    await change(item, { isLate: true, reason, epoch });
-  }
+  const changes = { isLate: true, reason, epoch, isPutOff };
+  if (Object.keys(changes).some((name) => item[name] !== changes[name])) await change(item, changes);
   return false;
 }
 
@@ -74,7 +74,7 @@ function setAside(item, changes) {
 async function uploadNext(item, signal) {
   const [next, ...files] = item.files;
   const file = await fileOf(item, next, prepare).catch(() => null);
-  if (!file) return setAside(item, lossOf(item, files));
+  if (!file) return setAside(item, lossOf(item, files, texts.lost));
   const onProgress = (fraction) => tellProgress(item, 1 - (item.files.length - fraction) / item.fileCount);
   onProgress(0);
   const options = { id: next.id, isPrivate: true, signal, onProgress };
@@ -82,8 +82,9 @@ async function uploadNext(item, signal) {
   if (["line", "out"].includes(problem)) return signal.aborted || postpone(item);
   if (!markdown) return setAside(item, { reason: refusal ?? texts[problem] });
   const fields = { ...item.fields, attached: `${item.fields.attached} ${markdown}` };
-  if (located?.length) return setAside(item, { files, fields, reason: texts.located });
-  return change(item, { files, fields });
+  if (!located?.length) return change(item, { files, fields });
+  const changes = { files, fields, located: `${item.located ?? ""} ${markdown}` };
+  return setAside(item, { ...changes, ...askAbout("location", texts.located) });
 }
 
 // Uploads an item's next file in the background, and wakes `sendAll` when that has ended.
@@ -133,12 +134,16 @@ async function post(item, epoch) {
   const result = response?.headers.get("outbox-result");
   const reason = decodeURIComponent(response?.headers.get("outbox-reason") ?? "");
   if (!result) return postpone(item);
-  if (result === "later") return postpone(item, reason, epoch); // this attempt has certainly failed
+  // This attempt has certainly failed. An item that is put off has an epoch if its page closed during a repeat.
+  if (result === "later") return postpone(item, { reason, epoch, isPutOff: !epoch || Boolean(item.isPutOff) });
   const page = new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
-  const isDisabled = item.row && page.querySelector(item.row)?.matches(":disabled, [aria-disabled=true]");
-  const isFinal = Boolean(isDisabled || page.querySelector("[data-closed-chat]"));
   if (item.row) await discardSuperseded(item, result);
-  if (result === "refused") await setAside(item, { reason, isFinal, epoch: null, ...warningOf(page) });
+  const question = response.headers.get("outbox-question");
+  const asked = question ? askAbout(question, reason) : warningOf(page);
+  // The same tap would be refused again, unless the peer has asked something that a button or its card can answer.
+  const canBeAnswered = asked.consent || (item.row && page.getElementById("consent"));
+  const isFinal = Boolean(item.row || item.isForm ? !canBeAnswered : page.querySelector("[data-closed-chat]"));
+  if (result === "refused") await setAside(item, { reason, isFinal, epoch: null, ...asked });
   if (result === "doubtful") await setAside(item, { state: result, reason });
   dispatch("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
@@ -148,13 +153,13 @@ async function post(item, epoch) {
 // Takes an item's next step: sets it aside, uploads one of its files, or posts it.
 async function advance(item, signal) {
   if (Date.now() - (item.resentAt ?? item.at) > AGE_MS_MAX) {
-    return setAside(item, { state: "doubtful", reason: texts.old });
+    return setAside(item, { state: "doubtful", ...askAbout("age", texts.old) });
   }
   // The device may have been revoked because somebody else had it.
-  if (item.pairing !== pairing) return setAside(item, { reason: texts.unpaired });
+  if (item.pairing !== pairing) return setAside(item, askAbout("pairing", texts.unpaired));
   // Without this answer nothing is posted, so what was written offline cannot have arrived.
   const signOfLife = await probe();
-  if (signOfLife?.status === 401) return lock().then(() => postpone(item, texts.out));
+  if (signOfLife?.status === 401) return lock().then(() => postpone(item, { reason: texts.out }));
   if (!signOfLife?.ok || signal.aborted) return postpone(item);
   if (item.files.length) return startUpload(item, signal);
   // The epoch is stored before posting, so that a repeat has it even if this page closes meanwhile.

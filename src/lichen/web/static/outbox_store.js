@@ -9,20 +9,24 @@
 //   files           [{id, name, type, isPrepared}] to upload first
 //   fileCount       how many it has, with those that are uploaded
 //   lostCount       how many of them are lost; it is sent only if the user agrees to that
+//   lostNames       the names of the lost ones
 //   drafts          marks of the drafts that it was written in
 //   place, title    the path and the name of its chat or question
 //   label           its text for the user
 //   choice          what the card of its question announces once it is sent
 //   state           "waiting"; or "refused" or "doubtful", which need a tap
-//   consent         if the reason is a warning, the label of the button that accepts it
+//   question        if the reason asks for a decision, its name; see `askAbout`
+//   consent         if the reason is a question or a warning, the label of the button that accepts it
+//   located         the Markdown of its uploaded files that say where they were made
 //   reason          why it is not sent
 //   isLate          an attempt has failed
+//   isPutOff        the peer has answered "later", and no answer has been lost before or since
 //   isVolatile      it could not be stored
 //   epoch           the peer's epoch at the first attempt that may have arrived
 //   pairing         on a paired device, its id when the user sent the item
 //   wasDoubtful     it was sent again although it may have arrived
 //   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
-//   isFinal         it was refused, and its button is disabled or its chat is closed
+//   isFinal         it was refused for good: a tap without a question, or a message to a closed chat
 //   quoted          for a chat's message: the {answer, who, words} of the message that it replies to
 //   isForm          it is a form with data-tap; see outbox_taps.js
 //   revision        grows with each write to the database; 0 until it is stored
@@ -49,6 +53,7 @@ export const texts = document.getElementById("outbox-parts")?.dataset ?? {};
 const inMemory = new Map(); // by id; these take the place of stored ones, and null hides one
 const filesInMemory = new Map();
 const noteKeys = new Map(); // by the ids of the items that only this page has
+const insertedIds = new Set(); // of the items that this page has written to the database
 const listeners = [];
 const otherPages = new BroadcastChannel("outbox");
 const ignore = () => null;
@@ -109,7 +114,12 @@ export async function lock() {
 
 // Reading
 
-export const mayHaveArrived = (item) => Boolean(item.epoch || item.wasDoubtful);
+// Each repeat of an item that is put off has an epoch while it is on its way. That alone is no doubt, or the
+// item's status would change back and forth for as long as the peer is paused.
+export function mayHaveArrived(item) {
+  const isRepeating = item.state === "waiting" && item.isPutOff;
+  return Boolean(item.wasDoubtful || (item.epoch && !isRepeating));
+}
 
 // Whether an item is sent only after an earlier one. A text does not wait for a long series of files.
 export function waitsFor(item, earlier) {
@@ -167,6 +177,8 @@ export async function fileOf(item, { id, name, type, isPrepared }, prepare = (fi
 
 // Whether leaving the page would lose something. After `stored()`, that means that storing has failed.
 export const needsPage = () => [...inMemory.values()].some((item) => item && (item.isVolatile || !item.revision));
+// Whether the database has the text of an item that this page has added. Its files may still be missing.
+export const hasStoredText = (item) => insertedIds.has(item.id);
 // Resolves when the items that were added so far are stored, or have failed to be.
 export const stored = () => storing;
 
@@ -259,13 +271,15 @@ async function insert(item, { boxes = [], isCopy = false } = {}) {
     items.put(row, item.id);
     await addMarks(notes, `drafts ${row.owner}`, item.drafts);
   });
+  insertedIds.add(item.id);
   deleteCopy(row.owner, item.id);
   endNoteOf(item.id);
 }
 
 // Returns the changes that stop an item of which only these files remain.
-export function lossOf(item, files) {
-  return { files, lostCount: item.files.length - files.length, state: "refused", reason: texts.lost };
+export function lossOf(item, files, reason) {
+  const lostNames = item.files.filter(({ id }) => !files.some((file) => file.id === id)).map(({ name }) => name);
+  return { files, lostCount: lostNames.length, lostNames, state: "refused", reason };
 }
 
 // Returns the files of a new item that were stored when they were chosen.
@@ -283,7 +297,7 @@ async function store(item, uploads) {
   const files = item.files.map((file) => asChosen(file) ?? file);
   const missing = uploads.filter((upload) => !asChosen(upload));
   // Files take longer, and may not fit. If the page closes first, the rest remains and says so.
-  if (missing.length) await insert({ ...item, ...lossOf(item, chosen) });
+  if (missing.length) await insert({ ...item, ...lossOf(item, chosen, texts.interrupted) });
   const boxes = [];
   for (const { id, file } of missing) boxes.push([id, await boxOf(file)]);
   await insert({ ...item, files, revision: 1 }, { boxes });
@@ -298,6 +312,8 @@ async function keepInMemory(item) {
   const isListed = await read("items", item.id).catch(ignore); // without the files that did not fit
   if (!isListed) noteKeys.set(item.id, beginNote({ wasPosted: true }, { title: item.title, label: item.label }));
   inMemory.set(item.id, { ...item, isVolatile: true });
+  // The stored item blames a closed page for its missing files.
+  if (isListed) await insert({ ...item, ...lossOf(item, await chosenFilesOf(item), texts.lost) });
 }
 
 // Stores the items whose page was closed first.
@@ -305,7 +321,7 @@ async function recover() {
   const copies = await readCopies(await findUser());
   for (const item of copies) {
     const files = await chosenFilesOf(item);
-    const changes = files.length < item.files.length ? lossOf(item, files) : { files };
+    const changes = files.length < item.files.length ? lossOf(item, files, texts.interrupted) : { files };
     await insert({ ...item, ...changes }, { isCopy: true });
   }
   if (copies.length) announce();
@@ -333,7 +349,9 @@ export function add(content, uploads = []) {
   noteKeys.set(item.id, beginNote({ wasPosted: false }));
   filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
   askToPersist();
-  const written = store(item, uploads).catch(() => keepInMemory(item));
+  const written = store(item, uploads)
+    .catch(() => keepInMemory(item))
+    .catch(ignore);
   storing = Promise.all([storing, written]).then(announce);
   show();
   return item;
@@ -365,17 +383,26 @@ export async function change(item, changes) {
   return changed;
 }
 
+// Returns the changes for an item that is stopped by a question: "location", "age", "pairing" or "replace".
+// "Send again" looks like a cure for a bad line, so it must never be a yes. Such an item has only a button
+// that names the choice.
+export function askAbout(question, reason) {
+  const labels = { location: texts.withLocation, age: texts.anyway, pairing: texts.anyway, replace: texts.replace };
+  return { question, reason, consent: labels[question] };
+}
+
 // Lets a stopped item be sent again. The id stays, so an item that has arrived after all is still published
-// once. Whoever insists on a refused tap means it to replace their present answer.
+// once. `hasConsent` is a yes to its question, or else to the warning before a first message. Whatever else
+// the peer has asked, it asks again.
 export function resend(item, { hasConsent = false } = {}) {
   const fields = { ...item.fields };
-  if (item.state === "refused") delete fields["outbox-replaces"];
   delete fields["first-message"];
-  if (hasConsent) fields["first-message"] = "yes";
+  if (hasConsent && !item.question) fields["first-message"] = "yes";
+  if (hasConsent && item.question === "replace") delete fields["outbox-replaces"];
   const wasDoubtful = mayHaveArrived(item);
   const resentAt = Date.now();
-  const counts = { fileCount: item.fileCount - (item.lostCount ?? 0), lostCount: 0 };
-  const afresh = { state: "waiting", reason: "", consent: "", epoch: null };
+  const counts = { fileCount: item.fileCount - (item.lostCount ?? 0), lostCount: 0, lostNames: [] };
+  const afresh = { state: "waiting", reason: "", question: "", consent: "", epoch: null, isPutOff: false };
   return change(item, { ...counts, ...afresh, fields, pairing, wasDoubtful, resentAt });
 }
 

@@ -3,6 +3,7 @@
 // Such a form has no files and no draft, and publishes its messages together. While the peer
 // answers, it is sent like any other, so that a question or a refusal has its own page.
 // Otherwise it gets the event "outbox-taken", once its fields have been read.
+// With data-tap="answer", the form replaces every earlier answer from its page.
 
 import { formData } from "./compat.js";
 import { add, canSend, discard, stored, watch } from "./outbox_store.js";
@@ -30,7 +31,9 @@ export async function keepTap(form, button) {
   if (JSON.stringify(last?.fields) !== JSON.stringify(fields)) {
     const path = form.getAttribute("action");
     const texts = textsOf(form, button);
-    items = [...items, add({ path, fields, place: location.pathname, isForm: true, choice: texts?.label, ...texts })];
+    const place = location.pathname;
+    const isAlone = form.dataset.tap === "answer";
+    items = [...items, add({ path, fields, place, isForm: true, isAlone, choice: texts?.label, ...texts })];
   }
   form.dispatchEvent(new Event("outbox-taken"));
   await stored();

@@ -295,5 +295,6 @@ strip?.addEventListener("click", ({ target }) => {
   setNeedsTap(false);
   probe().catch(sendHeld);
 });
+document.documentElement.setAttribute("data-holds-forms", ""); // until now, fallback.js has noted taps
 warnIfUnanswered();
 if (pageOwner) endArrived(hasArrived);

@@ -2,7 +2,7 @@
 //
 // A lost answer ends on the browser's error page, where no script runs. So a form is noted in sessionStorage
 // when it goes out, and the next page judges by the way in which it was reached. The note's `key` names a
-// second, lasting note in unsent_notes.js.
+// second, lasting note in unsent_notes.js. fallback.js writes both for a tap that the modules do not see.
 
 import { beginNote, checksumOf, endNote, endRepeated, idOf } from "./unsent_notes.js";
 

@@ -9,16 +9,32 @@ A *mention* is a link to a person, with the class ``MENTION_CLASS``. A *channel*
 such as ``#bread``.
 """
 
+import html
 import re
+from collections.abc import Callable
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.paths import segment_of
+from lichen.node.interface.paths import feed_of, segment_of
 from lichen.web.text.markdown import MENTION_CLASS, PATHS
 
 _CHANNEL = re.compile(r'<a href="/channel/[^>]*>(.*?)</a>', re.DOTALL)
 """A link to a channel, with its label."""
 _MENTION = re.compile(rf'<a href="(?=/people/[^"]*" class="{MENTION_CLASS})')
 """The start of a mention, up to its path. The path is not consumed, so it can get a prefix."""
+_MENTION_WITH_LABEL = re.compile(
+    rf'<a href="/people/([A-Za-z0-9_-]{{43}})" class="{MENTION_CLASS}"[^>]*>.*?(?=</a>)', re.DOTALL
+)
+"""A mention up to its end tag, with the path segment of its person."""
+
+
+def with_namesakes_told_apart(markup: str, addition_for: Callable[[FeedId], str]) -> str:
+    """Append to each mention what tells its person from a namesake, such as " (No. 14)".
+
+    Call it before ``for_reader``, which changes the class.
+    """
+    return _MENTION_WITH_LABEL.sub(
+        lambda mention: mention[0] + html.escape(addition_for(feed_of(mention[1]))), markup
+    )
 
 
 def for_reader(markup: str, reader: FeedId, *, has_channels: bool) -> str:

@@ -142,7 +142,13 @@ async def _show(out: Output, tour: "Tour", launcher: str, *, is_opened: bool) ->
     home = str(visitor.home.directory)
     out.value({"url": link.url, "origin": web_app.origin, "directory": home}, link.url)
     out.flush()
-    out.info(_("Try in another terminal: {command}").format(command=f"{launcher} post Hello"))
     again = f"{launcher} open"
     out.info(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
+    tour.peers.jobs.start(_suggest_commands(out, tour, launcher))
     await tour.peers.visitor.run_until_stopped()
+
+
+async def _suggest_commands(out: Output, tour: "Tour", launcher: str) -> None:
+    """Wait for the script first, since an earlier command would miss its circles and repository."""
+    await tour.until_ready()
+    out.info(_("Try in another terminal: {command}").format(command=f"{launcher} post Hello"))

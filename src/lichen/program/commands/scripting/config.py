@@ -8,7 +8,7 @@ from lichen.api.requests.connections import SaveSetting
 from lichen.api.saved_settings import SAVED, default_lan, read_saved
 from lichen.cli import settings
 from lichen.cli.command import command, command_group, usage_error
-from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
+from lichen.cli.config import BY_NAME, UNWRITTEN, change_config, config_path, name_of, unknown_words
 from lichen.cli.session import Session, connect
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
@@ -31,6 +31,10 @@ FILES = {
     "lock": LOCK_FILE,
 }
 HIDDEN = "***"
+_ROOM_SETTINGS = frozenset({"home", "network_key", "host", "port"})
+"""The only settings that a room reads."""
+_NOT_FOR_PUBS = frozenset({"lan", "pubs", "web", "web_port"})
+"""The settings that a pub ignores. The port of its website is an option of its start."""
 
 _name_argument = click.argument("setting", metavar="NAME")
 _origin_option = click.option(
@@ -73,6 +77,8 @@ def list_command(session: Session, origin: bool) -> None:
     """List all settings. Passwords and the keys of other networks are hidden."""
     rows = []
     for name, (value, kind, source) in _in_force(session).items():
+        if not _is_used(session, name):
+            continue
         masked_value = _without_secrets(name, value)
         if session.out.is_json:
             session.out.line_of_json(_record(name, masked_value, kind, source))
@@ -90,6 +96,7 @@ def get_command(session: Session, setting: str, origin: bool) -> None:
     value, kind, source = _in_force(session)[name]
     text = f"{_text(value)}\t{kind} {source}".rstrip() if origin else _text(value)
     session.out.value(_record(name, value, kind, source), text)
+    _warn_if_unused(session, name)
 
 
 @command("set", examples=("lichen config set port 8010", "lichen config set web false"))
@@ -103,6 +110,7 @@ async def set_command(session: Session, setting: str, value: str) -> None:
     except click.BadParameter as error:
         raise usage_error(f"{declared.name}: {error.message}") from error
     await _change(session, declared, settings.plain(parsed))
+    _warn_if_unused(session, declared.name)
 
 
 @command("unset", examples=("lichen config unset port",))
@@ -130,6 +138,23 @@ def _find(name: str) -> Setting:
     return BY_NAME[name_of(name)]
 
 
+def _is_used(session: Session, name: str) -> bool:
+    """Return whether the peer, room or pub of the data folder reads a setting."""
+    match session.home.server_kind:
+        case "room":
+            return name in _ROOM_SETTINGS
+        case "pub":
+            return name not in _NOT_FOR_PUBS
+        case None:
+            return True
+
+
+def _warn_if_unused(session: Session, name: str) -> None:
+    if not _is_used(session, name):
+        template = _("The server of this folder does not use the setting {name}.")
+        session.out.warning(template.format(name=name))
+
+
 async def _change(session: Session, setting: Setting, value: Plain) -> None:
     name = setting.name
     directory = session.home.directory
@@ -141,6 +166,11 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
             saved = LAN_MODES.get(str(value)) if name == "lan" else value
             await SaveSetting(name, saved).call(client)
         session.out.info(_("Saved."))
+    elif (name, value) == UNWRITTEN:
+        from lichen.program.commands.peer.detached import save_lan_circles  # noqa: PLC0415 (rare)
+
+        await save_lan_circles(session)
+        session.out.info(_("No peer is running here; this takes effect at the next start."))
     else:
         template = _("Saved in {path}. This takes effect at the next start.")
         session.out.info(template.format(path=config_path(directory)))
