@@ -13,6 +13,7 @@ import shlex
 import ssl
 import subprocess
 import sys
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -139,15 +140,15 @@ class HostedStreet:
         return ended.stdout
 
 
-def launch(browser: Browser, machine: Machine, home: Path) -> Browser:
+def launch(browser: Browser, machine: Machine, home: Path, flags: Sequence[str] = FLAGS) -> Browser:
     """Start a whole Chromium on a machine."""
     program = home / "chromium"
     command = shlex.join([*machine.within, find_windowed_browser()])
     program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
     program.chmod(0o700)
     environment = os.environ | {"HOME": str(home)}
-    flags = [*FLAGS, "--no-proxy-server"]
-    return browser.browser_type.launch(executable_path=program, args=flags, env=environment)
+    arguments = [*flags, "--no-proxy-server"]
+    return browser.browser_type.launch(executable_path=program, args=arguments, env=environment)
 
 
 def sees(page: Page, *texts: str) -> None:

@@ -16,7 +16,16 @@ class Steps:
         text = " ".join(path.read_text("utf-8").split())
         self.labels = re.findall(r"\*\*(.+?)\*\*", text)
         self.pictures = re.findall(r"screenshots/(.+?)\.png", text)
+        self._done: list[str] = []
         self._scratch = scratch
+
+    def tick_off(self, label: str) -> None:
+        assert self.labels.pop(0) == label
+        self._done.append(label)
+
+    def repeat(self, count: int) -> None:
+        """Expect the last ``count`` labels again, for steps that a second person takes too."""
+        self.labels[:0] = self._done[-count:]
 
     def save_picture(self, name: str, data: bytes) -> None:
         assert self.pictures.pop(0) == name
@@ -35,7 +44,7 @@ class Reader:
         self.page.goto(re.findall(r"http://127\.0\.0\.1\S+", printed)[-1])
 
     def find(self, label: str) -> Locator:
-        assert self.steps.labels.pop(0) == label
+        self.steps.tick_off(label)
         name = re.compile(rf"^\s*{re.escape(label)}(?!\w)")  # a count may follow
         link, button, field = (
             self.page.get_by_role(role, name=name) for role in ("link", "button", "textbox")

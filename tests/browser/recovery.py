@@ -88,7 +88,7 @@ def allow_publishing(window: Window) -> None:
     """See the last post, from the only peer that was asked, and type the override."""
     page = window.page
     expect(page.get_by_text("has as many of your messages as this computer")).to_be_visible()
-    page.get_by_text("If nobody else can be asked").click()
+    page.get_by_text("Decide yourself").click()
     expect(page.get_by_text(LAST_POST)).to_be_visible()
     page.locator("#words").fill("this key publishes only here and I have its newest message")
     page.get_by_role("button", name="Allow publishing").click()

@@ -84,7 +84,7 @@ def test_from_a_reply_to_a_muted_thread(
     page.goto(plain.page.url)
     audit_page(page)
     plain.go("/activity?kind=reply")
-    expect(plain.page.get_by_text("Nothing here yet")).to_be_visible()
+    expect(plain.page.get_by_text("No recent activity")).to_be_visible()
 
 
 def test_requests_are_opened_dismissed_and_followed_without_scripts(

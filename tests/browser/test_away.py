@@ -222,5 +222,6 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     outbox = page.get_by_role("region", name="Outbox")
     expect(outbox).to_contain_text("before this device was connected again")
     assert peer.received(peer.feed) == count
-    outbox.get_by_role("button", name="Send again").click()
+    expect(outbox.get_by_role("button", name="Send again")).to_be_hidden()
+    outbox.get_by_role("button", name="Send it anyway").click()
     wait_until(lambda: peer.received(peer.feed) == count + 1)

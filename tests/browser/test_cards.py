@@ -1,5 +1,7 @@
 """What the script of a question's card does: it answers in place, and nothing moves."""
 
+import re
+
 import pytest
 from playwright.sync_api import Route, expect
 from village import Person
@@ -89,10 +91,53 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     expect(page.locator("#dates")).to_have_value("2099-05-18 18:00")
 
     window.go(f"/questions/{segment_of(key)}")
+    expect(page.get_by_role("radiogroup")).to_have_count(1)
+
+
+def test_a_tap_on_a_date_is_saved_on_the_page_of_its_question(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    dates = [f"2099-05-1{day}" for day in range(4)]
+    question = {"kind": "date", "title": "Picnic", "options": dates, "to": [peer.feed]}
+    key = peer.call("polls.ask", question)["id"]
+    window = open_window(peer)
+    page = window.page
+    page.set_viewport_size(NARROW)
+    window.go(f"/questions/{segment_of(key)}")
+    save = page.get_by_role("button", name="Save")
+    expect(save).to_be_hidden()
+    for index, mark in (0, "Yes"), (1, "Yes"), (1, "If need be"), (0, "No"), (3, "Yes"):
+        page.get_by_role("radio", name=mark, exact=True).nth(index).check()
+    expect(page.locator("#grid")).to_contain_text(re.compile("Saved: .*13"))
+    expect(page.locator("#grid thead td b")).to_have_text(["0", "1", "0", "1"])
+
+    window.reload()
+    page.get_by_text("Add a reason to your answer").click()
+    page.get_by_label("Add a reason to your answer").fill("After work")
+    save.click()
+    expect(page.locator("#grid-notes")).to_contain_text("After work")
+    page.get_by_role("radio", name="Yes").nth(1).check()
+    expect(page.locator("#grid")).to_contain_text(re.compile("Saved: .*11"))
+    (answer,) = peer.call("polls.get", {"id": key})["answers"]
+    assert (answer["choices"], answer["maybe"], answer["reason"]) == ([1, 3], [], "After work")
+    assert not window.faults
+
+
+def test_leaving_asks_about_companions_that_are_not_saved(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    pledge = {"kind": "pledge", "title": "Mower", "options": ["3"], "to": [Person(1).id]}
+    window = open_window(peer)
+    page = window.page
+    window.go(f"/questions/{segment_of(peer.call('polls.ask', pledge)['id'])}?with")
     may_leave = "dispatchEvent(new Event('beforeunload', {cancelable: true}))"
-    assert page.evaluate(may_leave)
-    page.get_by_role("radio", name="Yes").check()
+    page.locator("#with [type=checkbox]").check()
     assert not page.evaluate(may_leave)
+    page.locator(".poll-row").click()
+    expect(page.locator("#question-answers")).to_contain_text("only with")
+    assert page.evaluate(may_leave)
 
 
 def test_a_chat_shows_what_arrived_before_its_script(

@@ -285,3 +285,15 @@ def test_the_outbox_says_why_a_bill_is_refused(lake: Lake, open_window: OpenWind
         expect(outbox.get_by_role("listitem")).to_contain_text("Dinner")
     expect(outbox).to_contain_text("6.00 EUR is missing")
     assert lake.bills() == []
+
+
+def test_a_long_circle_name_stays_in_its_chip_in_search_results(
+    lake: Lake, open_window: OpenWindow
+) -> None:
+    lake.add_bill(lake.bea, "30 EUR", "Paddles")
+    window = open_window(lake.ana)
+    window.page.set_viewport_size(NARROW)
+    window.go("/search?q=Paddles")
+    chip = window.page.locator(".found .chip").first
+    expect(chip).to_contain_text("Lake")
+    assert chip.evaluate("chip => chip.scrollWidth <= chip.clientWidth")

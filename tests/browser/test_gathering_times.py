@@ -17,6 +17,8 @@ def test_a_typed_time_is_confirmed_and_the_calendar_moves_it(
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("alert")).to_contain_text("read as a start and an end")
     audit_page(page)
+    expect(page.get_by_role("alert")).to_be_in_viewport()
+    expect(page.get_by_role("button", name="publish")).to_have_count(1)
     page.get_by_role("button", name="Yes, publish").click()
     expect(page.get_by_text("You are attending.")).to_be_visible()
 

@@ -22,6 +22,12 @@ from windows import MakeWebPeer, OpenWindow, WebPeer
 
 IMPORTED = 2000
 ENTRY = "A long diary, of which every day says the same. " * 20
+IS_BELOW_A_BANNER = """(button) => {
+  const banner = document.createElement("div");
+  banner.style.blockSize = "8rem";
+  document.querySelector("main").prepend(banner);
+  return button.getBoundingClientRect().top >= banner.getBoundingClientRect().bottom;
+}"""
 MARK_ANSWERED = 'addEventListener("answer", (event) => (event.target.dataset.answered = ""))'
 
 
@@ -76,6 +82,7 @@ def test_a_page_finds_its_peer_again_after_a_restart(
     bring(peer, folder / "after.jsonl", author)
     fresh = window.page.locator("[data-watch^='social.fresh']")
     expect(fresh).to_have_text("1 new")
+    assert fresh.evaluate(IS_BELOW_A_BANNER)
     fresh.click()
     expect(window.page.get_by_text("After the pause.")).to_be_visible()
 

@@ -35,7 +35,7 @@ def test_who_is_meant_is_asked_and_chosen_by_keyboard(
     expect(radios.first).to_be_focused()
     expect(page.get_by_label("Your text")).to_have_value(typed)
     expect(page.get_by_role("textbox", name="Channel")).to_have_value("#late")
-    expect(page.get_by_text("You know nobody called @Zoe.")).to_be_visible()
+    expect(page.get_by_text("Not recognised as a mention: @Zoe.")).to_be_visible()
     if has_scripts:
         audit_page(page)
     page.keyboard.press("Space")

@@ -5,8 +5,11 @@ from io import BytesIO
 
 import pytest
 from audit import audit_page
+from loading import at_once
+from peers import wait_until
 from PIL import Image
 from playwright.sync_api import Page, Route, expect
+from recordings import PLACE, mp4
 from village import Person
 
 from lichen.sdk.web import segment_of
@@ -21,6 +24,10 @@ KEEP_DATABASE_BUSY = """() => new Promise((begun) => {
     items.count().onsuccess = count;
   };
 })"""
+NOTE_SAVED_ON_LEAVING = """() => {
+  navigator.sendBeacon = (_, body) => (localStorage.saved = body);
+  dispatchEvent(new Event("pagehide"));
+}"""
 BROKEN_STORAGE = {
     "full": """IDBObjectStore.prototype.put = () => {
       throw new DOMException("", "QuotaExceededError");
@@ -50,11 +57,11 @@ def cut(page: Page, *patterns: str) -> None:
         page.route(pattern, lambda route: route.abort())
 
 
-def attach_photo(page: Page) -> None:
+def attach_photo(page: Page, name: str = "hedge.jpg") -> None:
     photo = BytesIO()
     Image.new("RGB", (60, 40), "green").save(photo, "JPEG")
     page.locator(".files-pick:not(.camera) > input").set_input_files(
-        {"name": "hedge.jpg", "mimeType": "image/jpeg", "buffer": photo.getvalue()}
+        {"name": name, "mimeType": "image/jpeg", "buffer": photo.getvalue()}
     )
 
 
@@ -110,7 +117,7 @@ def test_early_text_is_saved_and_an_early_close_is_reported(
     page = window.page
 
     def type_first(route: Route) -> None:
-        page.get_by_label("Your text").fill("Before the script")
+        at_once(page.get_by_label("Your text").fill, "Before the script")
         route.continue_()
 
     page.route("**/chat_composer.js", type_first, times=1)
@@ -184,15 +191,19 @@ def test_chosen_photos_are_kept_and_none_is_left_out_unasked(
     with page.expect_request("**/files"):
         attach_photo(page)
     page.evaluate("() => { File.prototype.arrayBuffer = () => new Promise(() => {}); }")
-    attach_photo(page)
-    later = window.context.new_page()
+    attach_photo(page, "gate.jpg")
     send(page, "Two hedges")
     expect(page.get_by_role("log")).to_contain_text("Files added: 0 of 2")
     page.wait_for_function("() => !/(unsent|storing) /.test(Object.keys(localStorage))")
     url = page.url
+    page.evaluate(NOTE_SAVED_ON_LEAVING)
     page.close()
+    later = window.context.new_page()
     later.goto(url)
+    assert "Two+hedges" not in later.evaluate("localStorage.saved")
     log = later.get_by_role("log")
+    expect(log).to_contain_text("The page was closed before all files were saved.")
+    expect(log).to_contain_text("(\u2068gate.jpg\u2069)")
     expect(log).to_contain_text(re.compile(r"No messages yet.*Files missing: 1 of 2", re.DOTALL))
     expect(later.locator("[data-outbox]:below(#chat-lines)")).to_be_visible()
     log.get_by_role("button", name="Send without these files").click()
@@ -296,8 +307,6 @@ def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> Non
     window.go("/")
     waiting = page.get_by_role("region", name="Outbox")
     expect(waiting.get_by_role("listitem")).to_contain_text("Door")
-    circle = peer.call("circles.create", {"name": "Lane"})["id"]
-    window.go(f"/circles/{segment_of(circle)}")
     waiting.get_by_role("button", name="Discard").click()
     expect(waiting).to_be_hidden()
 
@@ -326,18 +335,15 @@ def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
 
     yes.nth(1).check()
     maybe.nth(2).check()
+    expect(waiting).to_contain_text(["18", re.compile(r"19.*\(If need be\).*Not sent yet")])
+    page.get_by_text("Add a reason to your answer").click()
     page.get_by_role("button", name="Save").click()
-    expect(waiting).to_contain_text([re.compile(r"18.* · .*19.*\(If need be\).*Not sent yet")])
+    expect(waiting.last).to_contain_text(re.compile(r"18.* · .*19.*\(If need be\).*Not sent yet"))
     audit_page(page)
-    page.on("dialog", lambda dialog: dialog.accept())
     window.reload()
     expect(maybe.nth(2)).to_be_checked()
-    yes.first.check()
     page.locator(".brand").click()
     expect(page.get_by_role("region", name="Outbox")).to_contain_text("Picnic")
-    (question,) = window.faults
-    assert question.endswith("Leave anyway?")
-    window.faults.clear()
     window.go(f"/private/{segment_of(peer.feed)}")
     expect(card.locator(".poll-row[data-wanted=true]")).to_contain_text(["18", "19"])
 
@@ -353,11 +359,13 @@ def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
     page.evaluate("dispatchEvent(new Event('offline'))")
     expect(page.locator("[data-peer]")).to_contain_text("not responding")
     yes.first.check()
-    page.get_by_role("button", name="Save").click()
     expect(waiting).to_contain_text(["Not sent yet"])
     peer.call("polls.answer", {"id": key, "choices": [2]})
     page.unroute_all()
     expect(waiting).to_contain_text(["Another answer of yours arrived first."])
+    expect(waiting.get_by_role("button", name="Send again")).to_be_hidden()
+    waiting.get_by_role("button", name="Replace my other answer").click()
+    expect(page.locator("#grid thead td b")).to_have_text(["1", "0", "1"])
 
 
 @pytest.mark.parametrize(("number", "storage"), [(4, "full"), (5, "forbidden")])
@@ -382,6 +390,29 @@ def test_without_storage_the_page_sends_from_memory(
     assert not window.faults
 
 
+def test_what_the_peer_puts_off_is_in_doubt_only_once_an_answer_is_lost(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    window.go(chat_with(41))
+    attempts: list[Route] = []
+    page.route(MESSAGES, lambda route: attempts.append(route))  # noqa: PLW0108 (takes no builtin)
+    bubble = page.locator("[data-outbox] > *")
+
+    def next_attempt() -> Route:
+        wait_until(lambda: page.wait_for_timeout(50) or attempts)
+        return attempts.pop()
+
+    send(page, "Put off")
+    next_attempt().fulfill(headers={"outbox-result": "later", "outbox-reason": "Paused."})
+    repeat = next_attempt()
+    expect(bubble).to_contain_text("Not sent yet. Paused.")
+    expect(bubble.get_by_role("button", name="Discard")).to_be_visible()
+    repeat.abort()
+    expect(bubble).to_contain_text("may have arrived")
+
+
 def test_signing_out_asks_and_an_old_message_needs_a_tap(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -402,5 +433,62 @@ def test_signing_out_asks_and_an_old_message_needs_a_tap(
     page.add_init_script("{ const { now } = Date; Date.now = () => now() + 15 * 86_400_000; }")
     window.come_in().go(chat_with(6))
     expect(page.get_by_role("log")).to_contain_text("more than two weeks")
-    page.get_by_role("button", name="Send again").click()
+    expect(page.get_by_role("button", name="Send again")).to_be_hidden()
+    page.get_by_role("button", name="Send it anyway").click()
     expect(page.get_by_role("article")).to_contain_text("See you soon")
+
+
+def test_a_location_is_sent_only_by_a_button_that_names_it(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    page.set_viewport_size(NARROW)
+    window.go(chat_with(11))
+    bubble = page.locator("[data-outbox] > *")
+
+    def send_before_the_upload_ends() -> None:
+        cut(page, "**/files")
+        page.locator(".files-pick:not(.camera) > input").set_input_files(
+            {"name": "garden.mp4", "mimeType": "video/mp4", "buffer": mp4(b"vide", beside=PLACE)}
+        )
+        send(page, "The garden")
+        expect(bubble).to_contain_text("Not sent yet")
+        page.unroute_all()
+        expect(bubble).to_contain_text("says where it was made")
+        expect(bubble.get_by_role("button", name="Send again")).to_be_hidden()
+
+    send_before_the_upload_ends()
+    bubble.get_by_role("button", name="Edit").click()
+    expect(page.locator("#write").get_by_text("says where it was made")).to_be_visible()
+    page.locator("#write").get_by_role("button", name="Remove").click()
+
+    send_before_the_upload_ends()
+    window.reload()
+    bubble.get_by_role("button", name="Send with the location").click()
+    expect(page.get_by_role("article")).to_contain_text(["The garden"])
+    assert not window.faults
+
+
+def test_sending_again_does_not_agree_to_a_public_message(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    peer = make_web_peer()
+    key = peer.call("gatherings.create", {"title": "Picnic", "start": "2099-05-17 12:00"})["id"]
+    window = open_window(peer)
+    page = window.page
+    window.go("/settings/public-network")
+    page.get_by_role("button", name="Turn off").click()
+    wait_until(lambda: not peer.call("social.hasPublicNetwork"))
+    count = peer.received(peer.feed)
+    window.go(f"/gatherings/{segment_of(key)}")
+    cut(page, SIGN_OF_LIFE)
+    page.evaluate("dispatchEvent(new Event('offline'))")
+    expect(page.locator("[data-peer]")).to_contain_text("not responding")
+    page.locator("form[data-tap] button").first.click()
+    waiting = page.get_by_role("region", name="Outbox")
+    expect(waiting).to_contain_text("Not sent yet")
+    page.unroute_all()
+    expect(waiting).to_contain_text("This needs your confirmation")
+    expect(waiting.get_by_role("button")).to_have_text(["Discard"])
+    assert peer.received(peer.feed) == count

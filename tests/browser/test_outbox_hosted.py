@@ -47,6 +47,11 @@ def test_each_member_sends_only_their_own(
     feeds = {member["name"]: member["feed"] for member in host.call("lichen.hostedMembers")}
 
     write_in_vain(page, old + chat, "From Bea")
+    page.goto(f"{poster}?new")  # a newcomer is not asked about Bea's outbox
+    page.get_by_label("Your name").fill("Dee")
+    page.route("**/join/**", lambda route: route.fulfill(status=204), times=1)
+    with page.expect_request(lambda request: request.method == "POST" and "/join" in request.url):
+        page.get_by_role("button", name="Ask to join").click()
     page.goto(f"{old}/account")
     page.get_by_role("button", name="Continue as Cy").click()
     go_on(page, "From Bea")

@@ -46,7 +46,7 @@ def test_words_and_two_friends_bring_everything_back(
         audit_page(page)
         confirm(life, window)
         reach(window, friend.call("invite.friend", {"local": True})["link"])
-        page.get_by_text("If nobody else can be asked").click()
+        page.get_by_text("Decide yourself").click()
         expect(page.get_by_text(LAST_POST)).to_be_visible()
         expect(page.get_by_role("heading", name="Publishing is paused")).to_be_visible()
         reach(window, life.js_peer.address)

@@ -89,7 +89,7 @@ class Street:
         class Peer(WebPeer):
             program = (str(Path(__file__).with_name("shifted_peer.py")), str(self.clock))
 
-        release = Release("d883760c").unpack("program", folder) / "src"
+        release = Release("d883760c").unpack_code(folder)
         self.eli = start(
             Peer,
             within=("env", f"PYTHONPATH={release}:{os.environ['PYTHONPATH']}"),
@@ -206,9 +206,8 @@ class Street:
                 phone.answer(PARTY, *dates)
             assert effort.taps <= 3
         answer(self.eli, PARTY, 1)
-        expect(ana.main.locator(TOTALS)).to_have_text(["2", "4", "1"])
+        expect(ana.main.locator(TOTALS)).to_have_text(["2", "5", "1"])
         expect(own).to_be_checked()
-        ana.follow("Save")
 
     def ana_adds_a_date(self) -> None:
         ana = self.ana

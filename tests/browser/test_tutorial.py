@@ -1,6 +1,6 @@
 """Follows "Your first hour" by the command and labels that it names, and takes its pictures.
 
-Loopback stands in for the Wi-Fi. ``test_first_evening.py`` has ``make run`` and a real network.
+Each laptop and the phone is a network namespace. ``test_first_evening.py`` has ``make run``.
 """
 
 import os
@@ -9,75 +9,109 @@ import shlex
 import sys
 from contextlib import ExitStack
 from pathlib import Path
+from urllib.parse import urljoin, urlsplit
 
 import pytest
-from chromium import find_windowed_browser
-from manual_pictures import browser, on_devices
+from manual_pictures import browser, on_devices, side_by_side
 from manual_reader import WINDOW, Reader, Steps
 from playwright.sync_api import Browser, Error, expect
 from reader_terminals import DOCS, Terminals, blocks_of
 
 from windows import PAINTING_FLAGS, new_context, whole_text
 
+sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
+
+from hosted_street import launch
+from networks import Machine, network
+from own_screen import MEETING_MS
+
 __all__ = ["browser"]
 
 TUTORIAL = "tutorials/first-hour.md"
 PHONE = {"width": 360, "height": 638}
+HALF_WINDOW = {"width": 560, "height": 640}
 
 
-def test_the_readme_names_steps_of_the_tutorial_in_their_order(tmp_path: Path) -> None:
+class Laptop(Reader):
+    """A machine with Lichen's default settings, its terminals, and the window that Lichen opens."""
+
+    def __init__(
+        self, browser: Browser, machine: Machine, home: Path, steps: Steps, stack: ExitStack
+    ) -> None:
+        self.terminals = terminals_on(machine, home, stack)
+        own_browser = stack.enter_context(launch(browser, machine, home, PAINTING_FLAGS))
+        context = new_context(own_browser, viewport=WINDOW, reduced_motion="reduce")
+        super().__init__(context.new_page(), steps)
+
+    def start(self) -> str:
+        """Type the tutorial's command, sign the browser in, and return what the command printed."""
+        (command,) = blocks_of(TUTORIAL)
+        printed = self.terminals.run(command)
+        self.open_link(self.terminals.run("lichen open --print\n"))
+        return printed
+
+    def say(self, text: str) -> None:
+        self.main.get_by_role("textbox").last.fill(text)
+        self.page.keyboard.press("Enter")
+        self.reads(text)
+
+    def reads(self, text: str) -> None:
+        expect(self.main).to_contain_text(text, use_inner_text=True, timeout=MEETING_MS)
+
+
+@pytest.mark.parametrize("heading", ["Two laptops", "Phones, through a host"])
+def test_the_readme_names_steps_of_the_tutorial_in_their_order(
+    heading: str, tmp_path: Path
+) -> None:
     readme = (DOCS.parent / "README.md").read_text("utf-8")
-    section = readme.partition("\n## Phones, through a host")[2].partition("\n## ")[0]
+    section = readme.partition(f"\n## {heading}")[2].partition("\n## ")[0]
     labels = re.findall(r"\*\*(.+?)\*\*", " ".join(section.split()))
     remaining = iter(Steps(DOCS / TUTORIAL, tmp_path).labels)
     assert labels
     assert [label for label in labels if label not in remaining] == []
 
 
-@pytest.mark.unix("Windows cannot host")
-@pytest.mark.needs("whole-chromium")
+@pytest.mark.needs("root", "whole-chromium")
 def test_the_steps_do_what_the_page_says(browser: Browser, tmp_path: Path) -> None:
-    (start,) = blocks_of(TUTORIAL)
     steps = Steps(DOCS / TUTORIAL, tmp_path)
     with ExitStack() as stack:
-        terminals = terminals_on_wifi(tmp_path, stack)
-        context = new_context(browser, viewport=WINDOW, reduced_motion="reduce")
-        laptop = Reader(stack.enter_context(context).new_page(), steps)
-        assert "Created a new identity" in terminals.run(start)
-        laptop.open_link(terminals.run("lichen open --print\n"))
-        start_a_circle(laptop)
-        write_down_the_words(laptop)
-        turn_on_backups(laptop, tmp_path / "stick")
-        link = make_a_poster(laptop)
-        phone = open_phone(browser, steps, stack)
+        marens, jonass, petters = stack.enter_context(network(3))
+        maren = Laptop(browser, marens, tmp_path / "maren", steps, stack)
+        jonas = Laptop(browser, jonass, tmp_path / "jonas", steps, stack)
+        start_lichen(maren, "Maren")
+        steps.repeat(2)
+        start_lichen(jonas, "Jonas")
+        start_a_circle(maren)
+        let_a_laptop_join(maren, jonas)
+        chat(maren, jonas)
+        write_down_the_words(maren)
+        turn_on_backups(maren, tmp_path / "stick")
+        link = make_a_poster(maren)
+        whole = stack.enter_context(launch(browser, petters, tmp_path, PAINTING_FLAGS))
+        context = new_context(whole, viewport=PHONE, is_mobile=True, reduced_motion="reduce")
+        phone = Reader(context.new_page(), steps)
         ask_to_join(phone, link)
-        admit(laptop, phone)
-        ask_for_a_date(laptop)
-        answer(laptop, phone)
-        terminals.stop_peer()
+        admit(maren, phone)
+        ask_for_a_date(maren)
+        answer(maren, phone)
+        maren.terminals.stop_peer()
+        jonas.terminals.stop_peer()
 
     assert steps.labels == steps.pictures == []
 
 
-def terminals_on_wifi(home: Path, stack: ExitStack) -> Terminals:
-    """Return terminals whose peer takes loopback for a Wi-Fi."""
+def terminals_on(machine: Machine, home: Path, stack: ExitStack) -> Terminals:
+    """Return terminals in which ``lichen`` runs on a machine, with the default settings."""
     program = home / "bin" / "lichen"
-    program.parent.mkdir()
-    command = shlex.join([sys.executable, str(Path(__file__).with_name("wifi_peer.py"))])
-    program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+    program.parent.mkdir(parents=True)
+    command = shlex.join([*machine.within, sys.executable, "-m", "lichen"])
+    # The terminals confine a peer to loopback by these variables; here its namespace does that.
+    confining = "LICHEN_HOST LICHEN_PORT LICHEN_WEB_PORT LICHEN_LAN"
+    program.write_text(f'#!/bin/sh\nunset {confining}\nexec {command} "$@"\n')
     program.chmod(0o700)
     terminals = Terminals(home, stack)
     terminals.environment["PATH"] = f"{program.parent}{os.pathsep}{os.environ['PATH']}"
     return terminals
-
-
-def open_phone(browser: Browser, steps: Steps, stack: ExitStack) -> Reader:
-    """Start a whole Chromium, since only that shows the warning."""
-    program = find_windowed_browser()
-    whole = browser.browser_type.launch(executable_path=program, args=PAINTING_FLAGS)
-    stack.enter_context(whole)
-    context = new_context(whole, viewport=PHONE, is_mobile=True, reduced_motion="reduce")
-    return Reader(context.new_page(), steps)
 
 
 def take_picture_of_both(name: str, laptop: Reader, phone: Reader) -> None:
@@ -85,14 +119,48 @@ def take_picture_of_both(name: str, laptop: Reader, phone: Reader) -> None:
     laptop.steps.save_picture(name, on_devices(laptop.page.context.browser, *screens))
 
 
-def start_a_circle(laptop: Reader) -> None:
-    laptop.find("What is your name?").fill("Maren")
+def start_lichen(laptop: Laptop, name: str) -> None:
+    assert "Created a new identity" in laptop.start()
+    laptop.find("What is your name?").fill(name)
     laptop.follow("Continue")
-    laptop.take_picture("tutorial-welcome", laptop.main)
+
+
+def start_a_circle(laptop: Reader) -> None:
     laptop.follow("Start a circle")
     laptop.find("Name of the circle").fill("Mill Lane")
     laptop.follow("Start the circle")
     expect(laptop.main.get_by_role("heading", name="Mill Lane")).to_be_visible()
+
+
+def let_a_laptop_join(steward: Laptop, newcomer: Laptop) -> None:
+    steward.follow("Let computers on this Wi-Fi ask")
+    newcomer.reads("Mill Lane")
+    newcomer.follow("Ask to join")
+    digits = newcomer.main.locator(".number").inner_text()
+    expect(steward.main.get_by_role("checkbox", name=digits)).to_be_checked()
+    screens = []
+    for laptop in (steward, newcomer):
+        laptop.page.set_viewport_size(HALF_WINDOW)
+        screens.append(laptop.page.screenshot())
+        laptop.page.set_viewport_size(WINDOW)
+    steward.steps.save_picture("tutorial-laptops", side_by_side(screens))
+    steward.follow("Admit", "End the invitation")
+    expect(newcomer.main.locator("#circle")).to_contain_text("Mill Lane", timeout=MEETING_MS)
+
+
+def chat(maren: Laptop, jonas: Laptop) -> None:
+    maren.follow("Home", "Chat")
+    maren.steps.repeat(2)
+    jonas.follow("Home", "Chat")
+    jonas.say("Hello from my laptop")
+    maren.reads("Hello from my laptop")
+    chat_path = urlsplit(jonas.page.url).path
+
+    jonas.terminals.stop_peer()
+    maren.say("You were away")
+    jonas.start()
+    jonas.page.goto(urljoin(jonas.page.url, chat_path))
+    jonas.reads("You were away")
 
 
 def write_down_the_words(laptop: Reader) -> None:
@@ -118,7 +186,9 @@ def turn_on_backups(laptop: Reader, stick: Path) -> None:
 
 
 def make_a_poster(laptop: Reader) -> str:
-    laptop.follow("Home", "Make a poster", "Make a poster for this Wi-Fi")
+    laptop.follow("Home")
+    laptop.main.locator("summary", has_text="Actions").click()
+    laptop.follow("Invite people", "Poster", "Make a poster for this Wi-Fi")
     expect(laptop.find("Print")).to_be_visible()
     laptop.take_picture("tutorial-poster")
     return laptop.main.get_by_role("textbox", name="Link").input_value()

@@ -142,7 +142,7 @@ def test_files_are_refused_unsent_or_wait_for_the_line(window: Window, tmp_path:
     page.evaluate("() => { window.confirm = (question) => !(window.asked = question); }")
     back = page.locator("main a[href='/private']").first
     back.click()
-    assert "not sent yet" in page.evaluate("window.asked")
+    assert "will not be sent" in page.evaluate("window.asked")
     assert not page.evaluate("dispatchEvent(new Event('beforeunload', { cancelable: true }))")
 
     window.context.set_offline(False)

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 import orjson
 from chromium import find_browser
 from lichen_peer import LichenPeer
+from loading import CLICKS_WAIT, make_input_wait
 from peers import CALL_S_MAX, port_for
 from playwright.sync_api import (
     Browser,
@@ -50,13 +51,6 @@ PLAIN = """{
   document.adoptedStyleSheets.push(sheet);
 }"""
 """The faint lines behind a page are slow without a GPU, and axe judges no contrast on a picture."""
-CLICKS_WAIT = """if (document.readyState === "loading") {
-  const sheet = new CSSStyleSheet();
-  sheet.replaceSync("body { pointer-events: none }");
-  document.adoptedStyleSheets.push(sheet);
-  addEventListener("DOMContentLoaded", () => sheet.deleteRule(0)); // old browsers have this one
-}"""
-"""Makes Playwright retry a click until the page's modules have run and can handle it."""
 NARROW = {"width": 360, "height": 740}
 WIDE = {"width": 1280, "height": 900}
 
@@ -122,7 +116,8 @@ def whole_text(locator: Locator) -> str:
 
 
 def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> BrowserContext:
-    """Return a wide, English browser context."""
+    """Return a wide, English browser context, in which input waits for a page's modules."""
+    make_input_wait()
     settings.setdefault("reduced_motion", sized("reduce", "no-preference"))
     context = browser.new_context(**{"viewport": WIDE, "locale": "en-GB"} | settings)
     context.set_default_timeout(PATIENCE_MS)
