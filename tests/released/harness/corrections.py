@@ -86,6 +86,13 @@ AFTER_F7EBB7A9 = (
     r" -> \.published\[\d+\]\.reads: was 2, is 3$",
     # Split a bill leads to Expenses. The old path still answers, and makes entries in an account.
     r'\.composers\[\d\]\.path: was "/market/split", is "/market/expenses"$',
+    # Digests for live updates, which cover whether each face is of a given-up key.
+    r'\.json .* -> \.data\.chat\.(stamps\[\d\]|card_stamps\.\S+): was "\w{8}", is "\w{8}"$',
+    # Anna mirrors Ben. A removal left the mirror's files, although it promised to delete them.
+    (
+        r'^(moderation\.previewRemoval \{"id": "\$ben"|/moderation/\$ben/remove\.json ).* -> '
+        r"\.(result|data\.removal)\.(files|fileBytes|file_bytes): was \d+, is [1-9]\d*$"
+    ),
 )
 CORRECTIONS = {
     "385b0c59": AFTER_385B0C59,
