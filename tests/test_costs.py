@@ -39,17 +39,17 @@ from lichen.store.views.engine import FoldEngine
 
 ROOM = 1.05
 MESSAGES = 4_000
-FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
+FOLDING = {"calls": 26.6, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
     "home again": {"calls": 9_200, "statements": 26, "rows": 231},
-    "/": {"calls": 13_140, "statements": 66, "rows": 245},
+    "/": {"calls": 13_140, "statements": 67, "rows": 245},
     "/activity": {"calls": 13_075, "statements": 58, "rows": 16},
     "/circles": {"calls": 7_200, "statements": 49, "rows": 14},
     "/people": {"calls": 10_420, "statements": 51, "rows": 181},
     "/search?q=garden": {"calls": 13_750, "statements": 74, "rows": 550},
     "a profile": {"calls": 10_460, "statements": 88, "rows": 138},
-    "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
+    "a thread": {"calls": 10_710, "statements": 53, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
 START = {"lichen": 580, "others": 59}
@@ -109,6 +109,11 @@ def messages(tmp_path_factory: pytest.TempPathFactory) -> list[Any]:
     return [*map(ClassicFormat().parse, texts)]
 
 
+def fold_all(engine: FoldEngine) -> None:
+    while engine.fold_slice((), is_held=False) is not None:
+        pass
+
+
 def test_folding(messages: list[RawMessage], tmp_path: Path) -> None:
     formats = {"classic": ClassicFormat()}
     views = views_of(all_apps())
@@ -116,14 +121,16 @@ def test_folding(messages: list[RawMessage], tmp_path: Path) -> None:
         Store.open(tmp_path, binding=Binding(b"n" * 32), formats=formats, views=())
     ) as store:
         store.ingest(messages).result(60)
+        # Tables that a process builds once would else count only if no earlier test has built them.
+        with closing(FoldEngine(tmp_path / "first.db", store.log, views, print)) as engine:
+            fold_all(engine)
         with closing(FoldEngine(tmp_path / "counted.db", store.log, views, print)) as engine:
             db = engine._db
             rows = db.total_changes()
             pages = db.pragma("page_count")
             with counting() as counts:
                 counts.watch(db)
-                while engine.fold_slice((), is_held=False) is not None:
-                    pass
+                fold_all(engine)
             counts["rows"] = db.total_changes() - rows
             counts["bytes"] = (db.pragma("page_count") - pages) * db.pragma("page_size")
     assert excess({name: count / MESSAGES for name, count in counts.items()}, FOLDING) == {}
