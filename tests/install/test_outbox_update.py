@@ -1,6 +1,6 @@
-"""What a phone has written while its host of 0.4.0 was off is sent once after the update.
+"""What a phone has written while its host was off is sent once after the host's update.
 
-The browser has the scripts and the service worker of 0.4.0, and is closed in between.
+The browser has the scripts and the service worker of the release, and is closed in between.
 """
 
 from collections.abc import Iterator
@@ -19,6 +19,7 @@ from lichen import __version__
 
 pytestmark = [pytest.mark.campaign, pytest.mark.needs("whole-chromium")]
 
+WITH_OUTBOX = [release for release in HOSTS if release != "0.3.0"]
 WAIT_MS_MAX = WAIT_S_MAX * 1000
 WORKER = "navigator.serviceWorker.getRegistration().then((found) => found?.active?.scriptURL)"
 NEWEST_WORKER = """navigator.serviceWorker.getRegistration()
@@ -49,16 +50,17 @@ def open_browser(folder: Path) -> Iterator[Page]:
         yield context.new_page()
 
 
+@pytest.mark.parametrize("release", WITH_OUTBOX)
 @pytest.mark.parametrize("computer", ["uv"], indirect=True)
-def test_waiting_messages_are_sent_once(computer: Computer, street: Street) -> None:
+def test_waiting_messages_are_sent_once(computer: Computer, street: Street, release: str) -> None:
     texts = ["First, while the host was off", "Second, while the host was off"]
-    computer.tool("install", HOSTS["0.4.0"])
+    computer.tool("install", HOSTS[release])
     with computer.peer("--no-pubs"):
         street.found()
         cy = street.join("Cy")
 
     with open_browser(computer.folder) as bea:
-        with street.start("0.4.0"):
+        with street.start(release):
             bea.goto(street.poster)
             bea.get_by_label("Your name").fill("Bea")
             bea.get_by_role("button", name="Ask to join").click()

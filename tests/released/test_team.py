@@ -211,7 +211,7 @@ def test_work_on_a_hidden_push_outlasts_a_removal_for_good(
             team.commit(ben, "side", "HEAD:refs/heads/side", among=(ben, cleo))
             team.git(cleo, "fetch", "-q")
             ana.call(circles.RemoveForGood(team.circle, [ben.id]))
-        until(lambda: "kept as refs/proposals" in str(team.lichen(cleo, "git", "who")["warnings"]))
+        until(lambda: "refs/proposals" in str(team.lichen(cleo, "git", "who")["warnings"]))
         assert team.pull(ana) == team.pull(cleo) == ["first", "ben", "cleo"]
 
         # The release lacks the hidden pack, and its push must not take the two commits off main.

@@ -2,7 +2,9 @@
 
 import gzip
 import json
+import os
 import tarfile
+import tempfile
 from contextlib import closing
 from dataclasses import dataclass
 from functools import cached_property
@@ -40,12 +42,20 @@ class Release:
         """Unpack the release's program and pages, once, and return the entry for ``PYTHONPATH``.
 
         With that entry first, any Python of these tests runs the release as ``-m lichen``.
+        Compiling a release takes seconds, so the tests of a run share one copy. ``folder`` is used
+        where they share nothing: see ``support/reuse.py``.
         """
-        checkout = folder / self.commit
+        checkout = Path(os.getenv("TESTS_REUSED", folder), self.commit)
         if not checkout.exists():
-            self.unpack("program", checkout)
+            checkout.parent.mkdir(parents=True, exist_ok=True)
+            unpacked = self.unpack("program", Path(tempfile.mkdtemp(dir=checkout.parent)))
             if (self.folder / "site.tar.xz").exists():
-                self.unpack("site", checkout)
+                self.unpack("site", unpacked)
+            try:
+                unpacked.rename(checkout)
+            except OSError:
+                if not checkout.exists():  # otherwise another process was quicker
+                    raise
         return checkout / "src"
 
     def label(self, question: list[Any]) -> str:
