@@ -59,14 +59,15 @@ null counts as a missing member, unless the type includes null.
 
 ## Privacy and dry runs
 
-If a method lacks one of these members, a call with it, also in the query of a URL, is a `usage`
-error whose hint names the right call, even in a dry run:
+If a method lacks one of these members, a call with it, also within an unknown member or in the
+query of a URL, is a `usage` error whose hint names the right call, even in a dry run:
 
 | member | refused if the call would |
 |---|---|
 | `private`, `encrypt`, `encrypted`, or `public: false` | publish or store something unencrypted |
 | `visibility`, if it is `private` or `direct` | do the same |
-| `to`, `recps`, `recipient`, `recipients`, `readers`, `invite`, `group`, `groupId` | do the same |
+| `to`, `recps`, `recipient`, `recipients`, `reader`, `readers` | do the same |
+| `invite`, `group`, `groupId` | do the same |
 | `people` or `person`, if it is a list or a string | do the same |
 | any that holds the id of a private message or group | do the same |
 | `circle` or `circleId`, unless it names a public circle | do the same |
@@ -77,15 +78,21 @@ a false, null or empty value asks for nothing. A member that names people or a p
 also refused if the call would encrypt for other readers. An app's method that can also publish in
 plain text may refuse any `recps`.
 
+If a built-in method has `circle`, `group`, `to`, `root`, `poll`, `continues` or `replaces`, an
+empty text or list there does not mean "public", unless it is that member's default. If none of
+them is filled, the call then publishes nothing unencrypted. Leave the member out, or pass null.
+
 The content that you give to `publish` is signed as it is, and only its `recps` encrypts it. The
 rule applies to members beside the content. An installed app's untyped methods check their own.
 
 ## Flags of commands
 
-The flags of a command are not always members of its method: `--warning` is `contentWarning`, and
-`circle remove --for-good` calls `circles.removeForGood`. If such a flag would change what is
-signed, a member with its name is a `usage` error whose hint names the right member or method. So is
-a member of a built-in publishing method that is spelled with `_` or `-`, such as `content_warning`.
+A command's flags are not always members of its method: `--warning` is `contentWarning`. If such a
+flag would change what is signed, a member with its name is a `usage` error whose hint names the
+right member or method. So is a member of a built-in publishing method that is spelled with `_` or
+`-` (`content_warning`), one that contradicts what is signed (`following: false` for
+`social.follow`), a sibling method's word for the same thing (`undo` for `remove`), and the
+command's word for an argument that is then missing (`option` for `choices`).
 
 ## Errors
 
