@@ -9,6 +9,7 @@ import sys
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -48,19 +49,36 @@ class Server(ExitStack):
 
     def __init__(self, folder: Path) -> None:
         super().__init__()
-        self.address = str(folder / "socket")
         self.is_used = True
-        self._fixed = protocol.fixed_at_start(os.environ)
+        self._folder = folder
+        self._variables = dict(os.environ)
+        self._fixed = protocol.fixed_at_start(self._variables)
         self._lock = threading.Lock()
-        with socket.create_server(self.address, family=socket.AF_UNIX) as listener:
+        self.address = self._start("socket")
+
+    @cached_property
+    def _address_for_namespaces(self) -> str:
+        """The address of a second server, for programs that run in a network namespace.
+
+        ``support/startup`` decides on import whether to hide the machine's network from a peer.
+        This server runs in an empty namespace, so nothing is hidden from its forks.
+        """
+        return self._start("namespaces", prefix=("unshare", "--net"))
+
+    def _start(self, name: str, prefix: Sequence[str] = ()) -> str:
+        """Start a server process, and return the path of its socket."""
+        address = str(self._folder / name)
+        with socket.create_server(address, family=socket.AF_UNIX) as listener:
             self.enter_context(
                 subprocess.Popen(
-                    [sys.executable, "-m", "forking.server", str(listener.fileno())],
+                    [*prefix, sys.executable, "-m", "forking.server", str(listener.fileno())],
                     cwd=Path(__file__).parent.parent,
+                    env=self._variables,
                     stdin=subprocess.PIPE,
                     pass_fds=[listener.fileno()],
                 )
             )
+        return address
 
     def write_stub(self, script: Path, stub: Path) -> None:
         """Write a program that has this server run a script."""
@@ -75,20 +93,25 @@ class Server(ExitStack):
         """Replace the method of ``Popen`` that runs once the pipes exist."""
         call = _SIGNATURE.bind(process, *arguments).arguments
         variables = os.environ if call["env"] is None else call["env"]
-        if not self._can_fork(call, variables):
+        namespace, command = _split_namespace(call["args"])
+        if not self._can_fork(command, call, variables):
             _execute_child(process, *arguments)
             return
         ends = (call["p2cread"], call["c2pwrite"], call["errwrite"])
         streams = [number if end == -1 else end for number, end in enumerate(ends)]
-        request = protocol.describe(call["args"][1:], variables, call["cwd"])
+        request = protocol.describe(command[1:], variables, call["cwd"])
         request["has_own_session"] = call["start_new_session"]
+        request["namespace"] = namespace
         with self._lock, _adopting():
-            process.pid = protocol.answer(protocol.send(self.address, request, streams))
+            address = self._address_for_namespaces if namespace else self.address
+            process.pid = protocol.answer(protocol.send(address, request, streams))
         process._child_created = True
         process._close_pipe_fds(*(call[name] for name in PIPE_ENDS))
 
-    def _can_fork(self, call: Mapping[str, Any], variables: Mapping[str, str]) -> bool:
-        match call["args"]:
+    def _can_fork(
+        self, command: Any, call: Mapping[str, Any], variables: Mapping[str, str]
+    ) -> bool:
+        match command:
             case [sys.executable, "-m", "lichen", *_]:
                 pass
             case [sys.executable, "-P", "-m", "lichen.store.verification.worker"]:
@@ -101,6 +124,15 @@ class Server(ExitStack):
                 return False
         is_usual = all(call[name] == default for name, default in RARE_OPTIONS.items())
         return self.is_used and is_usual and protocol.fixed_at_start(variables) == self._fixed
+
+
+def _split_namespace(command: Any) -> tuple[str | None, Any]:
+    """Return the network namespace that ``ip netns exec`` names, if any, and the command in it."""
+    match command:
+        case ["ip", "netns", "exec", namespace, *rest]:
+            return namespace, _Forkable(rest) if isinstance(command, _Forkable) else rest
+        case _:
+            return None, command
 
 
 @contextmanager

@@ -21,6 +21,7 @@ import traceback
 from contextlib import suppress
 from functools import cache
 from importlib import import_module
+from pathlib import Path
 from types import ModuleType
 from typing import Any, NoReturn
 
@@ -153,6 +154,9 @@ def enter(request: Request, streams: list[int]) -> None:
     """Take over what a process inherits from its parent."""
     if request["has_own_session"]:
         os.setsid()
+    if namespace := request.get("namespace"):
+        with Path("/run/netns", namespace).open("rb") as file:
+            os.setns(file, os.CLONE_NEWNET)
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
         usual = signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL
         is_ignored = request["ignored_signals"] >> (number - 1) & 1
