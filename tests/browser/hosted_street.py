@@ -7,7 +7,6 @@
 None has a route out, or a name server.
 """
 
-import os
 import re
 import shlex
 import ssl
@@ -19,7 +18,6 @@ from pathlib import Path
 
 import trustme
 from audit import audit_page
-from chromium import find_windowed_browser
 from homes import homes
 from networks import Machine
 from pebble import run_pebble
@@ -27,6 +25,7 @@ from peers import CALL_S_MAX, Process
 from playwright.sync_api import Browser, Page, expect
 from push import PushService, push_service
 from reader_terminals import blocks_of
+from whole_browser import launch_whole
 
 from windows import FLAGS, NARROW, WebPeer
 
@@ -142,13 +141,7 @@ class HostedStreet:
 
 def launch(browser: Browser, machine: Machine, home: Path, flags: Sequence[str] = FLAGS) -> Browser:
     """Start a whole Chromium on a machine."""
-    program = home / "chromium"
-    command = shlex.join([*machine.within, find_windowed_browser()])
-    program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
-    program.chmod(0o700)
-    environment = os.environ | {"HOME": str(home)}
-    arguments = [*flags, "--no-proxy-server"]
-    return browser.browser_type.launch(executable_path=program, args=arguments, env=environment)
+    return launch_whole(browser, [*flags, "--no-proxy-server"], within=machine.within, home=home)
 
 
 def sees(page: Page, *texts: str) -> None:

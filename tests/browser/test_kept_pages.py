@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 from audit import audit_page
-from chromium import find_windowed_browser
 from local_sites import join
 from peers import wait_until
 from playwright.sync_api import Browser, Response, expect
 from ports import reserve_port
 from public_sites import own_address, trusting
+from whole_browser import launch_whole
 
 from lichen.apps.market.paths import expenses_path
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
@@ -57,7 +57,7 @@ class Lane:
         address = own_address(folder, "ana.localhost", stack.enter_context(reserve_port()))
         self.origin = f"https://{address.domain}"
         flags = [*FLAGS, "--no-sandbox", trusting(Path(address.certificate))]
-        whole = browser.browser_type.launch(executable_path=find_windowed_browser(), args=flags)
+        whole = launch_whole(browser, flags)
         self.page = new_context(stack.enter_context(whole), viewport=NARROW).new_page()
         self.errors: list[object] = []
         self.page.on("pageerror", lambda error: self.errors.append(error.stack))

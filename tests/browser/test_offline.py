@@ -12,11 +12,11 @@ from threading import Thread
 import local_sites
 import pytest
 from audit import audit_page
-from chromium import find_windowed_browser
 from peers import wait_until
 from playwright.sync_api import Browser, Page, expect
 from ports import HOST, reserve_port
 from public_sites import own_address, trusting
+from whole_browser import launch_whole
 
 from lichen.web.guard import OWN_FAULT
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
@@ -77,7 +77,7 @@ def test_a_phone_gets_through_an_outage(
     address = own_address(tmp_path, "ana.localhost", port)
     origin = f"https://{address.domain}"
     flags = [*FLAGS, "--no-sandbox", trusting(Path(address.certificate))]
-    whole = browser.browser_type.launch(executable_path=find_windowed_browser(), args=flags)
+    whole = launch_whole(browser, flags)
     page = new_context(stack.enter_context(whole), viewport=NARROW).new_page()
     errors: list[object] = []
     page.on("pageerror", lambda error: errors.append(error.stack))
@@ -132,7 +132,7 @@ def test_on_the_wifi_a_page_stays_while_a_new_tab_shows_the_browsers_warning(
 ) -> None:
     port = stack.enter_context(reserve_port())
     flags = [*FLAGS, "--no-sandbox"]
-    whole = browser.browser_type.launch(executable_path=find_windowed_browser(), args=flags)
+    whole = launch_whole(browser, flags)
     page = new_context(stack.enter_context(whole), viewport=NARROW).new_page()
     ana = make_web_peer(HostOnWifi)
     ana.publish({"type": "about", "about": ana.feed, "name": "Ana"})

@@ -1,9 +1,7 @@
 """Chromium as a phone on another machine: a network namespace, with real TLS in between."""
 
 import io
-import os
 import re
-import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -12,12 +10,12 @@ from typing import Any
 
 import pytest
 from audit import audit_page
-from chromium import find_windowed_browser
 from nginx import run_nginx
 from pebble import run_pebble
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 from playwright.sync_api import Error as BrowserError
+from whole_browser import launch_whole
 
 from lichen.node.interface.paths import segment_of
 from windows import FLAGS, NARROW, PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer
@@ -40,16 +38,8 @@ def machines() -> Iterator[list[Machine]]:
 @contextmanager
 def phone_on(machine: Machine, browser: Browser, folder: Path, names_host: str) -> Iterator[Page]:
     """Start a browser with a touch screen on a machine, where ``names_host`` has all names."""
-    program = folder / "chromium"
-    program.write_text(
-        f'#!/bin/sh\nexec {shlex.join([*machine.within, find_windowed_browser()])} "$@"\n'
-    )
-    program.chmod(0o700)
     rules = f"--host-resolver-rules=MAP *.local {names_host}, MAP {PUBLIC_NAME} {names_host}"
-    environment = os.environ | {"HOME": str(folder)}  # where it looks for further roots
-    phone = browser.browser_type.launch(
-        executable_path=program, args=[*FLAGS, rules], env=environment
-    )
+    phone = launch_whole(browser, [*FLAGS, rules], within=machine.within, home=folder)
     try:
         context = phone.new_context(viewport=NARROW, is_mobile=True, has_touch=True, locale="en-GB")
         context.set_default_timeout(PATIENCE_MS)

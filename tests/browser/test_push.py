@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 from audit import audit_page
-from chromium import find_windowed_browser
 from peers import wait_until
 from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 from public_sites import trusting
 from push import PushService, push_service
+from whole_browser import launch_whole
 
 from lichen.node.runtime.devices import Devices
 from lichen.sdk.web import segment_of
@@ -108,7 +108,7 @@ def test_a_page_of_the_previous_user_sends_nothing(
 def test_a_push_reaches_the_worker(browser: Browser, served: tuple[WebPeer, str]) -> None:
     peer, origin = served
     flags = [*FLAGS, "--no-sandbox", trusting(peer.home / "devices" / "own.pem")]
-    whole = browser.browser_type.launch(executable_path=find_windowed_browser(), args=flags)
+    whole = launch_whole(browser, flags)
     with whole, push_service() as mock:
         context = new_context(whole, viewport=NARROW, permissions=["notifications"])
         context.add_init_script(mock.init_script)
