@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of, until
+from saved_scenes import shared_scene
 
 from lichen.apps import load_apps
 from lichen.apps.activity.api import ListActivity
@@ -31,7 +32,7 @@ from lichen.apps.social.search.people import members_matching
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, MsgId
-from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
 EVENTS = ("replaced", "continued", "rivalled", "left", "removed")
@@ -390,8 +391,8 @@ LOOKS = [
 
 @pytest.fixture
 def street() -> Iterator[Street]:
-    with peers(7) as everybody:
-        yield Street(everybody)
+    with shared_scene(7, Street) as scene:
+        yield scene
 
 
 @pytest.mark.parametrize("history", HISTORIES, ids=" then ".join)

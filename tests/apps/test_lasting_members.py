@@ -10,12 +10,13 @@ from typing import Any
 
 import pytest
 from circle_scenes import found_circle, text_of, until
+from saved_scenes import shared_scene
 
 from lichen.appkit.member_names import circle_of_message
 from lichen.apps.circles import api
 from lichen.apps.groups.circles import circle_of, former_members
 from lichen.sdk import ApiError, MsgId
-from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
 HISTORIES = [
@@ -47,9 +48,8 @@ HISTORIES = [
 class Street:
     """A private circle. ``bea`` is the peer with her newest key, and ``circle`` the latest one."""
 
-    def __init__(
-        self, ana: RunningPeer, ben: RunningPeer, bea: RunningPeer, new: RunningPeer
-    ) -> None:
+    def __init__(self, running: list[RunningPeer]) -> None:
+        ana, ben, bea, new = running
         self.ana = ana
         self.ben = ben
         self.bea = bea
@@ -106,8 +106,8 @@ def call(peer: RunningPeer, method: str, arguments: Any) -> Any:
 
 @pytest.fixture
 def street() -> Iterator[Street]:
-    with peers(4) as four:
-        yield Street(*four)
+    with shared_scene(4, Street) as scene:
+        yield scene
 
 
 @pytest.mark.parametrize("history", HISTORIES)

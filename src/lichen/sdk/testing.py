@@ -177,7 +177,8 @@ class RunningPeer:
 class _Network:
     """The peers of one test. Their event loop runs only during a step."""
 
-    def __init__(self, runner: asyncio.Runner) -> None:
+    def __init__(self, runner: asyncio.Runner, key: bytes) -> None:
+        self.key = key
         self._runner = runner
         self._loop = runner.get_loop()
         self._online: list[Service] = []
@@ -200,9 +201,9 @@ class _Network:
         if not self._loop.is_running():
             self.step(lambda: asyncio.sleep(0))
 
-    async def start(self, homes: Sequence[Home], apps: Sequence[App]) -> list[RunningPeer]:
+    async def open(self, homes: Sequence[Home], apps: Sequence[App]) -> list[RunningPeer]:
         settings = Settings(
-            host="127.0.0.1", port=0, network_key=os.urandom(32), has_lan=False, has_pubs=False
+            host="127.0.0.1", port=0, network_key=self.key, has_lan=False, has_pubs=False
         )
         running = []
         for home in homes:
@@ -214,13 +215,17 @@ class _Network:
             web = await self.opened.enter_async_context(open_web(service, 0))
             self._services.append(service)
             running.append(RunningPeer(self, service, web))
+        return running
+
+    async def follow_all(self) -> None:
         for follower, followed in permutations(self._services, 2):
             await follower.publish(
                 [{"type": "contact", "contact": followed.keyring.id, "following": True}]
             )
+
+    async def connect_all(self) -> None:
         for service in self._services:
             await self.reconnect(service)
-        return running
 
     async def reconnect(self, service: Service) -> None:
         for other in self._online:
@@ -320,9 +325,12 @@ def peers(count: int = 2, *, apps: Sequence[App] = ()) -> Iterator[list[RunningP
     """
     chosen = _apps_with(apps)
     with TemporaryDirectory(prefix="lichen-") as folder, asyncio.Runner() as runner:
-        network = _Network(runner)
+        network = _Network(runner, os.urandom(32))
         homes = [Home(Path(folder, str(number))) for number in range(count)]
         try:
-            yield runner.run(network.start(homes, chosen))
+            running = runner.run(network.open(homes, chosen))
+            runner.run(network.follow_all())
+            runner.run(network.connect_all())
+            yield running
         finally:
             runner.run(network.opened.aclose())

@@ -8,12 +8,13 @@ from collections.abc import Iterator
 
 import pytest
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until
+from saved_scenes import shared_scene
 
 from lichen.apps.circles import api, app
 from lichen.apps.circles.membership import deputies, news
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk import MsgId
-from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
 Trio = list[RunningPeer]
@@ -24,9 +25,8 @@ MOVING_AWAY = "/circles/moving-away"
 class Street:
     """A private circle, and what can happen to it."""
 
-    def __init__(
-        self, ana: RunningPeer, ben: RunningPeer, bea: RunningPeer, new: RunningPeer
-    ) -> None:
+    def __init__(self, running: list[RunningPeer]) -> None:
+        ana, ben, bea, new = running
         self.ana = ana
         self.ben = ben
         self.bea = bea
@@ -82,8 +82,8 @@ class Street:
 @pytest.fixture
 def street(monkeypatch: pytest.MonkeyPatch) -> Iterator[Street]:
     monkeypatch.setattr(app, "PAUSE_S", 0.02)
-    with peers(4) as running:
-        yield Street(*running)
+    with shared_scene(4, Street) as scene:
+        yield scene
 
 
 def promise_everything(street: Street) -> None:

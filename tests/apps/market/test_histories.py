@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 from circle_scenes import found_circle, refused, text_of, until
 from command_line import lichen as lichen  # noqa: PLC0414 (a fixture)
+from saved_scenes import shared_scene
 
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
@@ -144,8 +145,7 @@ class Street:
 @contextmanager
 def street_after(history: str) -> Iterator[Street]:
     events = history.split()
-    with peers(3 + sum(event in NEW_KEYS for event in events)) as running:
-        street = Street(running)
+    with shared_scene(3 + sum(event in NEW_KEYS for event in events), Street) as street:
         for event in events:
             street.happen(event)
         yield street
@@ -373,8 +373,7 @@ def test_a_deal_about_a_public_offer_can_be_ended_alone() -> None:
 
 
 def test_a_new_key_is_told_only_what_it_can_do_about_its_old_entries() -> None:
-    with peers(4) as running:
-        street = Street(running)
+    with shared_scene(4, Street) as street:
         old = street.bea
         ben = street.ben
         repayment = old.call(accounts.Repay(street.money)).id
@@ -395,8 +394,7 @@ def test_a_new_key_is_told_only_what_it_can_do_about_its_old_entries() -> None:
 
 
 def test_a_balance_that_stays_behind_is_listed_with_its_old_circle() -> None:
-    with peers(4) as running:
-        street = Street(running)
+    with shared_scene(4, Street) as street:
         street.happen("deputy")
         ben = street.ben
         path = f"/circles/{segment_of(street.circle)}"
