@@ -55,6 +55,15 @@ def health_events(server: LichenRoom) -> list[str]:
     return [entry["event"] for entry in server.logged() if entry["event"].startswith("health")]
 
 
+def wait_for_reserve(pub: LichenRoom) -> None:
+    """Wait until a pub has written its whole reserve again.
+
+    It does that at its next check of the disk, and may report good health before.
+    """
+    reserve = pub.home / "reserve"
+    wait_until(lambda: reserve.exists() and reserve.stat().st_size == 4 << 20)
+
+
 async def relay_and_recover(room: LichenRoom, members: tuple[Caller, Caller]) -> None:
     ana, ben = [await Caller(member.identity).connect(room.address) for member in members]
     with suppress(PeerError):
@@ -177,7 +186,7 @@ def delete_from_pub(*, is_running: bool) -> None:
             reserve = pub.home / "reserve"
             reserve.rename(pub.home / "aside")
             if is_running:
-                wait_until(lambda: reserve.exists() and reserve.stat().st_size == 4 << 20)
+                wait_for_reserve(pub)
                 reserve.write_bytes(b"")  # the space of its write-ahead logs is enough
             else:
                 fill_bytes()
@@ -261,7 +270,7 @@ def delete_flood(*, is_running: bool) -> None:
             flood(ana, 100)
             wait_until(lambda: pub.metric("messages") == 904)
             wait_until(lambda: health_status(pub) == 200)
-            assert (pub.home / "reserve").stat().st_size == 4 << 20
+            wait_for_reserve(pub)
     finally:
         ana.kill()
         spammer.kill()
