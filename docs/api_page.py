@@ -22,7 +22,7 @@ from msgspec.structs import FieldInfo
 from lichen.api.methods import methods_of
 from lichen.api.ssb_server.methods import METHODS as SSB_METHODS
 from lichen.api.tokens import CALL, CALLS
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.features import load_features
 from lichen.features.invites.service import SSB_INVITE
 from lichen.feed.message import BlobId, FeedId, MsgId
@@ -145,7 +145,7 @@ _TYPE_NAMES: dict[object, str] = {
 
 def api_page() -> Iterator[str]:
     """Yield the blocks of the API reference."""
-    apps = load_apps()
+    apps = all_apps()
     methods = dict(methods_of(apps))
     groups = {
         **{title: import_module(f"lichen.api.{at}").METHODS for title, at in OWN_GROUPS.items()},

@@ -15,7 +15,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
-from markup import anchor, code_block, markdown, table
+from markup import anchor, code_block, markdown
 
 INTRO = """\
 These are the names that an app imports. [Your first app](../tutorials/first-app.md) shows them at
@@ -23,44 +23,19 @@ work, and [Writing apps](../guides/apps.md) covers templates, translations and o
 
 ## What is public
 
-Later versions keep these names, with their members and parameters:
+These names are public, with their members and parameters:
 
 - what this page lists for `lichen.sdk`, `lichen.sdk.web`, `lichen.sdk.cli` and
   `lichen.sdk.testing`;
-- the [library](library.md): `lichen.library`, `lichen.connect` and `lichen.Peer`;
-- what the manual of the last release documented, at its old paths.
+- the [library](library.md): `lichen.library`, `lichen.connect` and `lichen.Peer`.
 
-Everything else may change in any version, including the modules that define the names below. A
-class without a constructor on this page is created by Lichen. Where `store` is a parameter, pass
-the `Peer`.
-
-These released names still work, but new code should use the present ones:
+They keep working [in the next release](compatibility.md#what-a-release-promises), unless the
+changelog gives the step to upgrade. Everything else may change in any version, including the
+modules that define the names below. A class without a constructor on this page is created by
+Lichen. Where `store` is a parameter, pass the `Peer`.
 """
 
 MODULES = ("lichen.sdk", "lichen.sdk.web", "lichen.sdk.cli", "lichen.sdk.testing")
-
-RELEASED = {
-    "Place": "NavItem",
-    "circle_of": "network_of",
-    "answer(alone=)": "answer(lock=)",
-    "Peer.alone": "Peer.lock",
-    "Peer.standing": "Peer.status",
-    "Peer.is_kept": "Peer.replicates",
-    "Peer.ids_beginning": "Peer.ids_with_prefix",
-    "Peer.desk": "Peer.drafts, Peer.read_to, Peer.mark_read",
-    "Peer.further": "Peer.replication",
-    "Further.keep_feeds": "Replication.fetch_feeds",
-    "Further.seek_blobs": "Replication.fetch_blobs",
-    "Peer.folded_all(patience_s=)": "Peer.folded_all(timeout_s=)",
-    "Circle.doors": "Circle.helpers",
-    "Stored.feed": "Stored.author",
-    "FoldRow.feed": "FoldRow.author",
-    "ApiError.told": "ApiError.translate",
-    "Words.tell": "Words.translate",
-    "Output.words": "Output.info",
-    "Since.holds": "Since.includes",
-}
-"""Released aliases and their present names. The reference has them only in a table."""
 
 INTERNAL = {
     "AmbiguousNamesError": "details open_names",
@@ -122,8 +97,6 @@ def sdk_page() -> Iterator[str]:
     yield "# SDK"
     yield "<!-- fmt:off -->"  # otherwise ruff rewrites the signatures
     yield INTRO
-    rows = ((f"`{old}`", f"`{new.replace(', ', '`, `')}`") for old, new in RELEASED.items())
-    yield table(("released", "present"), rows)
     for module in MODULES:
         sections = _sections(module)
         yield f"## {module}"
@@ -235,7 +208,7 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
                     annotation = getattr(statement, "annotation", annotations.get(attribute))
                     names.setdefault(attribute, (ast.AnnAssign(None, annotation, None, 0), text))
         for name, (statement, text) in names.items():
-            is_hidden = f"{owner}.{name}" in RELEASED or name in INTERNAL.get(owner, "").split()
+            is_hidden = name in INTERNAL.get(owner, "").split()
             if name.startswith("_") or not name.isidentifier() or is_hidden:
                 continue
             is_method = isinstance(statement, Function)
@@ -245,7 +218,7 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
     signature = outline = node.name
     if node.name in CONSTRUCTED:
         if parameters.args:
-            typed, plain = _parameters(parameters, node.name, is_method=True)
+            typed, plain = _parameters(parameters, is_method=True)
         else:
             fields = inspect.signature(cls).parameters.values()
             typed = plain = ", ".join(
@@ -263,8 +236,8 @@ def _function(node: Function, doc: str, owner: str = "") -> Definition:
     decorators = {ast.unparse(decorator).rpartition(".")[2] for decorator in node.decorator_list}
     if decorators & {"property", "cached_property"}:
         return Definition(node.name, f"{node.name}: {returned}", node.name, doc)
-    path = f"{owner}.{node.name}".lstrip(".")
-    typed, plain = _parameters(node.args, path, bool(owner) and "staticmethod" not in decorators)
+    is_method = bool(owner) and "staticmethod" not in decorators
+    typed, plain = _parameters(node.args, is_method=is_method)
     prefix = "async " if isinstance(node, ast.AsyncFunctionDef) else ""
     if decorators & {"contextmanager", "asynccontextmanager"}:
         manager = "AsyncContextManager" if prefix else "ContextManager"
@@ -273,14 +246,11 @@ def _function(node: Function, doc: str, owner: str = "") -> Definition:
     return Definition(node.name, signature, f"{node.name}({plain})", doc)
 
 
-def _parameters(arguments: ast.arguments, path: str, is_method: bool) -> tuple[str, str]:
+def _parameters(arguments: ast.arguments, *, is_method: bool) -> tuple[str, str]:
     """Return the parameters of a function with types and defaults, and without them."""
     public = copy.deepcopy(arguments)
     if is_method:
         del (public.posonlyargs or public.args)[0]
-    for number, parameter in reversed(list(enumerate(public.kwonlyargs))):
-        if f"{path}({parameter.arg}=)" in RELEASED:
-            del public.kwonlyargs[number], public.kw_defaults[number]
     parameters = [node for node in ast.walk(public) if isinstance(node, ast.arg)]
     for parameter in parameters:
         parameter.annotation = parameter.annotation and ast.Name(_annotation(parameter.annotation))

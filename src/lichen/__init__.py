@@ -3,8 +3,6 @@
 ``connect`` and ``Peer`` are the entrances of ``lichen.library``. They are imported on first use.
 """
 
-import sys
-
 from lichen.version import __version__
 
 __all__ = ["Peer", "__version__", "connect"]
@@ -20,17 +18,3 @@ else:
         from lichen import library  # noqa: PLC0415 (not at start-up)
 
         return getattr(library, name)
-
-
-class _MovedFinder:
-    """The last import finder, so ``lichen.moved`` loads only if an import would fail."""
-
-    def find_spec(self, name: str, *_where: object) -> object:
-        if not name.startswith("lichen.") or name == "lichen.moved":
-            return None
-        from lichen.moved import find_moved  # noqa: PLC0415 (not at start-up)
-
-        return find_moved(name)
-
-
-sys.meta_path.append(_MovedFinder())  # type: ignore[arg-type]  # the exact type costs an import

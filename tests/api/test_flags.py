@@ -18,13 +18,13 @@ import pytest
 from lichen.api import publishers
 from lichen.api.flags import ARGUMENTS, ELSEWHERE, FLAGS, OPPOSITES
 from lichen.api.methods import methods_of
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.cli.group import build_group
 from lichen.node.interface.processes import HAS_SHELL
 from lichen.rooms.requests import Delete
 from lichen.sdk import ApiError
 
-METHODS = methods_of(load_apps())
+METHODS = methods_of(all_apps())
 SIGNING = publishers.PUBLISHING | {"git.who"}
 INTERFACE = Path(__file__).parents[1] / "released/f7ebb7a9/interface.json.gz"
 RELEASED = json.loads(gzip.decompress(INTERFACE.read_bytes()))["methods"].keys()

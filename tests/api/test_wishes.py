@@ -10,7 +10,7 @@ import pytest
 
 from lichen.api import publishers
 from lichen.api.methods import methods_of
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.library import CallError, connect
 from lichen.node.runtime.automatic import automatic
 from lichen.sdk import ApiError, Peer, Request, finish, method_table
@@ -70,7 +70,7 @@ async def refusal(site: Any, name: str, *args: Any) -> ApiError:
 
 
 def test_every_method_is_known_to_publish_or_not() -> None:
-    methods = methods_of(load_apps())
+    methods = methods_of(all_apps())
     changing = {name for name, method in methods.items() if method.reads != "always"}
     assert changing - {*OTHERS.split()} == publishers.PUBLISHING
     untyped = {name for name in publishers.PUBLISHING if methods[name].request is None}
@@ -78,7 +78,7 @@ def test_every_method_is_known_to_publish_or_not() -> None:
 
 
 def test_recommended_calls_exist() -> None:
-    methods = methods_of(load_apps())
+    methods = methods_of(all_apps())
     for refused, calls in [*publishers.PRIVATE_CALLS.items(), *publishers.PREVIEWS.items()]:
         assert refused in methods
         for call in calls.split("; "):

@@ -23,26 +23,22 @@ COMMANDS = Commands(
     "terminal.py": '''
 import click
 
-from lichen.cli.command import OPENS_DATA, command
-from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, resolve
-from lichen.cli.terminal import clean_line
-from lichen.cli.words import _
+from lichen.sdk.cli import DATA_EXITS, MESSAGE, Exit, _, command, resolve_id, safe_line
 
 
 @command(
     "seeds",
     examples=("lichen seeds", "lichen seeds %Kwa6Ey --json"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("offer", metavar="ID", required=False)
 async def seeds_command(session, offer):
     """List the seeds to give away, or one offer."""
     async with session.client() as client:
-        key = None if offer is None else await resolve(client, offer, MESSAGE)
+        key = None if offer is None else await resolve_id(client, offer, MESSAGE)
         found = [each for each in await client.call("seeds.list") if key in {None, each["key"]}]
     for each in found:
-        session.out.value(each, clean_line(each["name"]))
+        session.out.value(each, safe_line(each["name"]))
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
@@ -182,17 +178,6 @@ def test_an_app_with_wrong_commands_is_said_to_run(
     for report in (finding["words"], lichen("seeds").stderr):
         assert "The app lichen_seeds runs, but has commands that cannot be loaded" in report
         assert reason in report
-
-
-def test_it_keeps_a_name_that_a_later_lichen_uses(installed: Path, lichen: Lichen) -> None:
-    package = installed / "lichen_seeds"
-    (package / "commands.py").write_text(FILES["commands.py"].replace('"seeds":', '"show":'))
-    (package / "terminal.py").write_text(FILES["terminal.py"] + "show_command = seeds_command")
-    assert "List the seeds to give away, or one offer." in lichen("show", "--help").stdout
-    listed = lichen("help", "--all").stdout.splitlines()
-    assert [line for line in listed if line.startswith("  show ")] == [
-        "  show  List the seeds to give away."
-    ]
 
 
 def test_a_command_that_cannot_be_imported_names_its_app(installed: Path, lichen: Lichen) -> None:

@@ -19,7 +19,7 @@ import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of, until
 from saved_scenes import shared_scene
 
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
@@ -416,5 +416,5 @@ def test_every_app_with_a_hook_for_circles_has_a_look() -> None:
         "organised",
         "on_moving_away",
     ]
-    hooked = {app.name for app in load_apps() if any(getattr(app, hook) for hook in hooks)}
+    hooked = {app.name for app in all_apps() if any(getattr(app, hook) for hook in hooks)}
     assert {"market", "git"} <= hooked <= {look.app for look in LOOKS}

@@ -65,7 +65,7 @@ def test_after_a_fork_friends_accept_the_new_identity(
     (moved,) = mia.command("identity move")
     new = moved["new"]
     host_and_port = mia.address.split("~")[0].removeprefix("net:")
-    (invite,) = mia.command("invite friend", "--address", host_and_port)
+    (invite,) = mia.command("invite create", "--address", host_and_port)
     ana.call("lichen.join", invite["link"])
     bo.wait_for({new: 4})  # through Ana, his only connection
     assert ana.received(old) == 4

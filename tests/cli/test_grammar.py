@@ -1,7 +1,5 @@
 """The grammar of CONTRIBUTING.md holds for the whole tree of commands."""
 
-import gzip
-import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -12,7 +10,7 @@ import pytest
 from lichen import __version__
 from lichen.cli.command import CommandGroup, command, command_group, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.grammar import LISTS, NEW_NAMES, VERBS
+from lichen.cli.grammar import LISTS, VERBS
 from lichen.cli.group import build_group
 from lichen.cli.output import Output
 from lichen.cli.overview import EVERYDAY, OTHER_GROUPS
@@ -133,12 +131,6 @@ def test_n_is_the_number_of_results(lichen: Lichen) -> None:
     assert [row["value"]["content"]["text"] for row in lichen("log", "-n1", "--json").lines] == [
         "two"
     ]
-
-
-def test_names_that_the_last_release_lacked_are_left_to_apps() -> None:
-    saved = Path(__file__).parents[1] / "released" / "d883760c" / "interface.json.gz"
-    released = json.loads(gzip.decompress(saved.read_bytes()))["commands"]
-    assert {name for name in TOP if f"lichen {name}" not in released} == NEW_NAMES
 
 
 def test_a_group_alone_shows_its_list_or_its_help(lichen: Lichen) -> None:

@@ -35,8 +35,7 @@ def test_a_bundle_there_and_one_back(
         ended = run_first("bundle", *arguments)
         assert (ended.code, message in ended.err) == (code, True)
     assert "--anyway" in ended.err
-    for flag in ("--anyway", "--force"):  # the latter is its released name
-        assert run_first("bundle", "read", "there", flag).code == Exit.DONE
+    assert run_first("bundle", "read", "there", "--anyway").code == Exit.DONE
 
 
 def test_sync_with_nobody_says_so(lichen: Any, tmp_path: Path) -> None:

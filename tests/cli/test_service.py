@@ -119,4 +119,4 @@ def test_a_token_is_shown_once(lichen: Any, home: Any) -> None:
     assert token["scopes"] == ["read", "publish:post"]
     assert token["expiresAt"] - token["createdAt"] == 30 * 86_400
     assert secret not in str(token) + lichen("token", "list", *home).out
-    assert [lichen("token", "revoke", "bot", *home).code for _ in range(2)] == [0, 4]
+    assert [lichen("token", "remove", "bot", *home).code for _ in range(2)] == [0, 4]

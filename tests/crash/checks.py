@@ -143,9 +143,9 @@ def check_chains(messages: Sequence[Stored], store: Store) -> None:
     """Each feed is a chain without gaps, each key that of its text, and the clock says so."""
     states: dict[FeedId, FeedState] = {}
     for stored in messages:
-        state = states.get(stored.feed)
+        state = states.get(stored.author)
         claim(stored.sequence == (1 if state is None else state.sequence + 1), "a gap in a feed")
-        states[stored.feed] = FeedState(stored.sequence, stored.key)
+        states[stored.author] = FeedState(stored.sequence, stored.key)
     clock = {feed: state.sequence for feed, state in states.items()}
     claim(clock == dict(store.log.clock()), "the clock is not that of the messages")
 
@@ -158,7 +158,9 @@ def check_audit(messages: Sequence[Stored], store: Store) -> None:
         if text is None or text == stored.data:
             continue
         claim(stored.data == lowered_text(text), "another text")
-        claim(not store.log.is_audited(stored.feed, stored.sequence), "audited, yet never checked")
+        claim(
+            not store.log.is_audited(stored.author, stored.sequence), "audited, yet never checked"
+        )
 
 
 def _check_states(store: Store, memory: Memory, identity: Identity) -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from lichen.api.methods import methods_of
 from lichen.api.ssb_server.methods import METHODS as SSB_METHODS
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.features.invites.service import SSB_INVITE
 from lichen.feed.message import FeedId
 from lichen.node.interface.app import Method
@@ -56,7 +56,7 @@ def read(name: str) -> str:
 
 def test_every_method_has_a_description() -> None:
     methods = {
-        name: method for name, method in methods_of(load_apps()).items() if name not in IMITATED
+        name: method for name, method in methods_of(all_apps()).items() if name not in IMITATED
     }
     assert [name for name, method in methods.items() if not description_of(method)] == []
 

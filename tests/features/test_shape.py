@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lichen import features
 from lichen.api.methods import MODULES, methods_of
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.features.invites.service import SSB_INVITE
 from lichen.node.runtime.feature import Part
 
@@ -56,7 +56,7 @@ def test_every_method_under_lichen_is_typed() -> None:
 
 def test_no_method_is_in_two_tables() -> None:
     tables = [import_module(f"lichen.api.{module}").METHODS for module in MODULES]
-    tables += [provider.methods for provider in (*features.load_features(), *load_apps())]
+    tables += [provider.methods for provider in (*features.load_features(), *all_apps())]
     counts = Counter(name for table in tables for name in table)
     assert [name for name, count in counts.items() if count > 1] == []
 

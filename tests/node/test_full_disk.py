@@ -24,8 +24,8 @@ from pathlib import Path
 disk = Path(sys.argv[1])
 sys.path[:0] = [sys.argv[2], sys.argv[2] + "/support"]
 from conftest import Writer, open_site
-from lichen.node import service as peers
 from lichen.node.errors import ApiError
+from lichen.node.runtime import service as peers
 from lichen.store.errors import StoreWriteFailed
 
 peers.WRITE_RETRY_S = 0.1

@@ -29,12 +29,6 @@ def test_the_public_names_are_the_saved_ones() -> None:
     assert listing == SAVED, "If that is meant: python docs/sdk_page.py > tests/sdk/public.txt"
 
 
-def test_no_public_name_is_a_released_alias() -> None:
-    # A member's standing has nothing to do with ``Peer.standing``, the old name of ``status``.
-    others = re.sub(r"lichen\.sdk\.Member\n(    .*\n)*", "", SAVED)
-    assert not {"alone", "standing", "desk", "further"} & set(re.findall(r"[a-z]+", others.lower()))
-
-
 def test_the_reference_describes_every_name_and_method() -> None:
     page = (ROOT / "docs" / "reference" / "sdk.md").read_text("utf-8")
     described = set()

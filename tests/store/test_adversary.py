@@ -181,7 +181,7 @@ def check_log(store: Store, truth: Feeds) -> None:
             value = json.loads(message.data)
             assert not real.isascii()
             assert message.data == lowered(real)
-            assert contact_of(message.feed, message.sequence, value["content"]) is None
+            assert contact_of(message.author, message.sequence, value["content"]) is None
             assert message.sequence > audited
             if store.log.is_audited(who, message.sequence):  # the audit has removed it meanwhile
                 assert store.log.at(who, message.sequence) is None

@@ -27,7 +27,7 @@ def test_message_is_found_by_id_and_by_place(store: Store, author: MakeAuthor) -
     stored = store.log.get(ada.messages[1].key)
     assert stored is not None
     assert stored == store.log.at(ada.id, 2)
-    assert (stored.received_no, stored.sequence, stored.feed) == (2, 2, ada.id)
+    assert (stored.received_no, stored.sequence, stored.author) == (2, 2, ada.id)
     assert stored.data == ada.messages[1].data
     assert stored.format == "classic"
     ada.posts(1)

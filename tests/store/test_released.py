@@ -1,28 +1,31 @@
 """Folders and backups written by released versions are read completely by this one.
 
-``released/make.py`` makes a version write them, with its own report of their content.
+Each archive in ``released`` has a folder ``home``, a backup of it, and ``told.json`` with what that
+version said was in it. The keys were made for it and are used nowhere else.
 """
 
 import json
-import runpy
 import tarfile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from lichen.apps import all_apps
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage
+from lichen.node.runtime.home import network_key_default
 from lichen.store import origin
 from lichen.store.errors import PublishGuarded
 from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.report import Depth, Report
 from lichen.store.maintenance.restore import Restore
+from lichen.store.store import Binding, Store
 from lichen.store.verification.signatures import SignatureThreads
+from lichen.store.views.base import base_views
 
 RELEASED = Path(__file__).parent / "released"
-MAKE = runpy.run_path(str(RELEASED / "make.py"))
 FORMAT = ClassicFormat()
 VERSIONS = sorted(path.name.removesuffix(".tar.gz") for path in RELEASED.glob("*.tar.gz"))
 ALL = {
@@ -60,11 +63,59 @@ def _no_audit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("lichen.store.auditor.Auditor.start", lambda _auditor: None)
 
 
+def open_store(home: Path) -> Store:
+    """Open a folder of the main network as a peer does."""
+    return Store.open(
+        home,
+        binding=Binding(network_key_default()),
+        formats={"classic": FORMAT},
+        views=[*base_views(), *(view for app in all_apps() for view in app.views)],
+    )
+
+
+def tell(store: Store, peers: list[str]) -> dict[str, Any]:
+    """Return everything that a store holds, in the form of ``told.json``."""
+    local = store.local
+    log = store.log
+    stored = log.since(0, 10**6)
+    marks = local.read_marks
+    drafts = local.drafts.all()
+    summary = {
+        "own": store.own(),
+        "messages": {message.key: message.data.decode() for message in stored},
+        "order": [(message.received_no, message.received_ms, message.key) for message in stored],
+        "unaudited": {
+            feed: [(span.first, span.last, span.source) for span in log.unaudited(feed)]
+            for feed in sorted(log.unaudited_feeds())
+        },
+        "forked": sorted(log.forked()),
+        "blobs": {blob: len(store.blobs.read(blob)) for blob in sorted(store.blobs.sizes())},
+        "settings": local.settings(),
+        "drafts": {place: (draft.text, draft.saved_ms) for place, draft in drafts.items()},
+        "read": {
+            message.key: marks.read_to(message.key)
+            for message in stored
+            if marks.read_to(message.key)
+        },
+        "addresses": [
+            (entry.address, entry.peer, entry.autoconnect, entry.failures, entry.source)
+            for entry in local.addresses()
+        ],
+        "clocks": {peer: local.load_clock(peer) for peer in peers},
+        "distrusted": local.distrusted(),
+        "pushes": local.pushes(),
+        "guard": (local.guard().is_guarded, local.guard().asked_peers),
+        "end": local.log_end and (local.log_end.received_no, local.log_end.key),
+    }
+    as_json: dict[str, Any] = json.loads(json.dumps(summary))
+    return as_json
+
+
 def open_and_tell(home: Path, peers: list[str]) -> dict[str, Any]:
-    store = MAKE["open_store"](home)
+    store = open_store(home)
     try:
         store.wait_folded().result(30)
-        summary: dict[str, Any] = MAKE["tell"](store, peers)
+        summary = tell(store, peers)
     finally:
         store.close()
     del summary["settings"][origin.SETTING]  # the folder was adopted
@@ -87,13 +138,13 @@ def test_all_of_it_is_found_again(folder: Folder) -> None:
 
 
 def test_each_message_is_still_the_one_that_was_signed(folder: Folder) -> None:
-    store = MAKE["open_store"](folder.home)
+    store = open_store(folder.home)
     for key, text in folder.told["messages"].items():
         stored = store.log.get(key)
         assert stored.data == text.encode()
         raw = FORMAT.parse(stored.data)
         assert isinstance(raw, RawMessage)
-        before = store.log.at(stored.feed, stored.sequence - 1)
+        before = store.log.at(stored.author, stored.sequence - 1)
         state = None if before is None else FeedState(before.sequence, before.key)
         chained = FORMAT.chain(raw, state)
         assert isinstance(chained, ChainedMessage)
@@ -112,7 +163,7 @@ def test_a_check_has_nothing_to_say(folder: Folder) -> None:
 
 def test_it_goes_on_with_the_same_key(folder: Folder) -> None:
     identity = parse_secret_file((folder.home / "secret").read_text("utf-8"))
-    store = MAKE["open_store"](folder.home)
+    store = open_store(folder.home)
     post = [b'{"type":"post","text":"years later"}']
     with pytest.raises(PublishGuarded):
         store.publish(post, identity, 1.8e12).result(10)

@@ -56,7 +56,7 @@ def forks(street: Street) -> Iterator[str]:
             computer.look()
             reported |= computer.forked
             for message in computer.messages.values():
-                keys[message.feed, message.sequence].add(message.key)
+                keys[message.author, message.sequence].add(message.key)
     forked = reported | {feed for (feed, _), rival_keys in keys.items() if len(rival_keys) > 1}
     for name in sorted(map(street.name_of, forked)):
         yield f"1: {name}'s feed has forked"

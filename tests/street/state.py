@@ -131,7 +131,7 @@ class Street:
             for computer in self.computers.values()
             for message in computer.messages.values()
         ]
-        return self.surviving() & {message.key for message in messages if message.feed == feed}
+        return self.surviving() & {message.key for message in messages if message.author == feed}
 
     def unique(self, name: str) -> str:
         return f"{name}-{next(self._numbers)}"

@@ -155,7 +155,7 @@ async def receive(service: Service, source: Service, feed: FeedId) -> None:
     """Give a peer what another has of a feed."""
     messages = source.store.log.run(feed, 1, source.store.log.received(feed), 1 << 30)
     await service.context.ingest(
-        [RawMessage(message.feed, message.sequence, message.data) for message in messages],
+        [RawMessage(message.author, message.sequence, message.data) for message in messages],
         verifies_all=True,
     )
 

@@ -22,7 +22,8 @@ atexit.register(print, "last")
 threading.Thread(target=lambda: print(threading.main_thread().join())).start()
 """
 LIMITS = """
-from lichen.node import limits, peer
+from lichen.node.interface import peer
+from lichen.node.runtime import limits
 print(*peer.Peer.folded_all.__defaults__, limits.SUSPENDED_S_MIN)
 """
 

@@ -21,7 +21,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP
 from lichen.system import features
 from lichen.web.frame import FrameBuilder
-from lichen.web.rendering import ngettext
+from lichen.web.text.templates import ngettext
 from lichen.words import LANGUAGES, words_for
 from lichen.words.pseudo import pseudolocalize
 

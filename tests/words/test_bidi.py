@@ -26,6 +26,6 @@ def test_parts_are_isolated(marked: str) -> None:
 def test_only_pages_from_right_to_left_get_isolates() -> None:
     phrase = N_("The message {id} is not available here.", id="%x")
     assert words_for("ar").for_pages() is words_for("ar").for_pages()
-    assert isolate("%x") in words_for("ar").for_pages().tell(phrase)
-    assert isolate("%x") not in words_for("ar").tell(phrase)
-    assert isolate("%x") not in words_for("fr").for_pages().tell(phrase)
+    assert isolate("%x") in words_for("ar").for_pages().translate(phrase)
+    assert isolate("%x") not in words_for("ar").translate(phrase)
+    assert isolate("%x") not in words_for("fr").for_pages().translate(phrase)

@@ -45,7 +45,6 @@ from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import Kind
 from lichen.node.interface.peer import Peer
-from lichen.node.interface.readers import moved_among as moved_among  # noqa: PLC0414 (released here)
 from lichen.node.logs import log
 from lichen.node.old_keys import check_readers
 from lichen.node.private.messages import UNSEALED_MAX, Opened

@@ -38,7 +38,7 @@ def app_packages() -> Sequence[str]:
     return (*PACKAGES, *installed_packages())
 
 
-def load_apps() -> "Apps":
+def all_apps() -> "Apps":
     """Import the ``APP`` of every app. An installed app that fails to load is left out.
 
     Raises ApiError when two apps use one name.
@@ -47,6 +47,3 @@ def load_apps() -> "Apps":
     from lichen.apps.installed import load  # noqa: PLC0415
 
     return load(PACKAGES)
-
-
-all_apps = load_apps

@@ -26,7 +26,6 @@ ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
 """The exit codes of any command that opens the data folder; the default of ``exits``."""
 
-OPENS_DATA = DATA_EXITS  # the released name, which installed apps may import
 PAGE_MAX = 200
 """The most results that the local API returns in one page."""
 GROUP_EXAMPLES_MAX = 4

@@ -12,8 +12,6 @@ LOOKUPS = frozenset({"help", "list", "man", "nearby", "private", "search", "show
 """Commands and subcommands that only look up their argument, so that a verb there does no harm."""
 LISTS = frozenset({"activity", "addresses", "channels", "nearby", "peers", "people", "storage"})
 """Commands that are a list, and so accept ``list``. None takes a name, which could be "list"."""
-NEW_NAMES = frozenset({"host", "invitation", "like", "poster", "reply", "show", "version"})
-"""Commands that 0.2.0 did not have. An installed app may have taken the name, and keeps it."""
 
 
 def synonyms_of(names: Collection[str], own: Mapping[str, str]) -> dict[str, str]:

@@ -91,9 +91,6 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
     return _only(typed, list(dict.fromkeys([*name_matches, *exact])), name_matches)
 
 
-resolve = resolve_id  # the released name, which installed apps may import
-
-
 class Names:
     """A cache of the display names of feeds. Call ``learn`` before ``name``.
 

@@ -134,9 +134,6 @@ class Output:
         else:
             self.warning(text)
 
-    words = info
-    """An alias of ``info``."""
-
     def end_quiet(self) -> None:
         """Print the messages that ``--quiet`` suppressed. Called when the command fails."""
         while self._suppressed:

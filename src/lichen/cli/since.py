@@ -34,10 +34,6 @@ class Since(NamedTuple):
         """Return the items that are shown. ``field`` is the key of their timestamp."""
         return [item for item in items if self.includes(number_member(item, field))]
 
-    def holds(self, ms: float) -> bool:
-        """Do the same as ``includes``."""
-        return self.includes(ms)
-
     def if_empty(self, words: str) -> str:
         """Return the message for an empty list: ``words``, unless older entries may exist."""
         return words if self.ms is None else _("Nothing found.")

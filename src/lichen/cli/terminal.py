@@ -83,8 +83,3 @@ def short_name(ref: str, name: str | None) -> str:
     """Return a name followed by the short id, since names are not unique."""
     clean = safe_line(name, 40) if name else ""
     return f"{clean} ({short_id(ref)})" if clean else short_id(ref)
-
-
-# Their released names.
-clean_line = safe_line
-clean_block = safe_block

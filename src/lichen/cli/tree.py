@@ -12,7 +12,6 @@ from typing import NamedTuple
 
 from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
-from lichen.cli.grammar import NEW_NAMES
 from lichen.cli.words import _
 from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
@@ -110,19 +109,11 @@ class Tree:
         lines = {
             name: _place(app, base, inner, f"{name}_line") for name, inner in declared.lines.items()
         }
-        taken_commands = {
-            name: self.commands[name]
-            for name in commands.keys() & self.commands.keys()
-            if not (name in NEW_NAMES and self.commands[name].is_built_in)
-        }
-        _refuse_taken(commands, taken_commands, _("{app} has a command {name}, too"))
+        _refuse_taken(commands, self.commands, _("{app} has a command {name}, too"))
         taken_lines = {
             name: location for name, location in self.lines.items() if name not in FOREIGN_TYPES
         }
         _refuse_taken(lines, taken_lines, _("{app} tells messages of type {name}, too"))
-        for name in commands.keys() & self.commands.keys():
-            for section in self.sections.values():
-                section.pop(name, None)
         self.commands |= commands
         self.lines |= lines
         self._add_help(declared)
@@ -209,8 +200,6 @@ def broken_commands() -> list[str]:
 
 def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
-    if name in NEW_NAMES:
-        return whole_tree().commands[name]
     namesake_app = f"lichen.apps.{name}"
     # The first app has the commands that are used most, such as ``post`` and ``home``.
     for tree in _growing_trees(namesake_app if namesake_app in PACKAGES else PACKAGES[0]):

@@ -14,7 +14,7 @@ from lichen.apps.market.accounts import api as accounts
 from lichen.apps.market.deals.api import TakeStep
 from lichen.apps.mirror import api as mirror
 from lichen.apps.social.api import Follow, PublishPost, React, SetName, Subscribe
-from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
+from lichen.apps.social.content import Post, encode_post, mentions_in
 from lichen.demo import script
 from lichen.demo.arrivals import Item
 from lichen.demo.circles import ask_everybody, form_public_circles, send_totals_up
@@ -23,6 +23,7 @@ from lichen.demo.script import SELLER, VISITOR
 from lichen.demo.street import Street
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
+from lichen.feed.votes import Vote, encode_vote
 from lichen.node.errors import ApiError
 from lichen.node.runtime.hub import content_of
 

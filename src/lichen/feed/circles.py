@@ -402,8 +402,6 @@ class Circle(CircleState, frozen=True, kw_only=True):
         others = (feed for feed in self.volunteers() if chosen is None or feed in chosen)
         return [self.steward, *others][:HELPERS_MAX]
 
-    doors = helpers  # the released name
-
     def knows_posters(self, feed: FeedId) -> bool:
         """Return whether somebody's peer has shown that it can list a poster's requests."""
         has_made_one = any(poster.maker == feed for poster in self.posters)

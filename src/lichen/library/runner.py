@@ -2,7 +2,7 @@
 
 import os
 
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.daemon import Frontend, Run
 from lichen.library.errors import StartError
 from lichen.node.logs import log
@@ -43,4 +43,4 @@ def embedded_run(home: Home, frontend: Frontend) -> EmbeddedRun:
             "refused",
         )
     log.to_logging()
-    return EmbeddedRun(home, load_apps(), lambda _notice: None, None, frontend, lambda _words: None)
+    return EmbeddedRun(home, all_apps(), lambda _notice: None, None, frontend, lambda _words: None)

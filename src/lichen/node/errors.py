@@ -62,9 +62,6 @@ class ApiError(Exception):
         """Return the message and the hint in the language of ``words``."""
         return words.translate(self.message), words.translate(self.hint)
 
-    told = translate
-    """The released name of ``translate``."""
-
     @property
     def details(self) -> bytes:
         """Return the untranslated phrases as JSON, so that a client can translate them."""

@@ -338,6 +338,3 @@ def feeds_marked(store: Records, marks: Iterable[SqlValue]) -> Iterator[FeedId]:
     for mark in marks:
         if isinstance(mark, int) and (feed := store.log.feed_of(mark)) is not None:
             yield feed
-
-
-circle_of = network_of  # its released name

@@ -10,8 +10,9 @@ from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page,
 from lichen.node.runtime.apps import METHOD, PAGE
 from lichen.program.pages import data, desktop, files, me, network, settings, status
 from lichen.web.data.atom import send_atom, show_subscription
+from lichen.web.delivery import watch_copies
 from lichen.web.files import watch_files
-from lichen.web.frame import FRAME_WATCHES, watch_copies
+from lichen.web.frame import FRAME_WATCHES
 from lichen.web.navigation import switch_place
 from lichen.web.notices import pages as notice_pages
 from lichen.web.notices.rules import CHECKLIST

@@ -94,7 +94,7 @@ def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> En
     # Keyword arguments would take a tenth longer.
     return Entry(
         stored.key,
-        stored.feed,
+        stored.author,
         stored.sequence,
         stored.received_no,
         stored.received_ms,

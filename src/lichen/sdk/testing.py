@@ -31,7 +31,7 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import HopsChanged, PeerDismissed
@@ -302,7 +302,7 @@ def _lacks(reader: Service, holder: Service, author: Service) -> bool:
 
 def _apps_with(extra: Sequence[App]) -> list[App]:
     """Return all apps. Raises for mistakes that a peer would tolerate, or report less clearly."""
-    loaded = load_apps()
+    loaded = all_apps()
     for left_out in loaded.left_out:
         raise ImportError(left_out.words)
     added = [app for app in extra if app not in loaded]

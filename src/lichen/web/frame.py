@@ -32,7 +32,6 @@ from lichen.web import appearance, limits
 from lichen.web.access import feed_url
 from lichen.web.catch_up import watch_catch_up
 from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
-from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
 from lichen.web.notices.rules import Arrangement

@@ -44,8 +44,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
 from lichen.node.runtime.home import Hosted
 from lichen.people.faces import Face
-from lichen.people.namesakes import distinct_name, leave_label, place_label
-from lichen.people.namesakes import short_id as short_id  # noqa: PLC0414 (released here)
+from lichen.people.namesakes import distinct_name, leave_label, place_label, short_id
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.system import features as system_features
@@ -65,7 +64,6 @@ from lichen.web.text.circle_links import show_circles
 from lichen.web.text.contact_links import contact_links, ordered_numbers
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
-from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
 from lichen.words import LANGUAGES, Words
 from lichen.words.isolates import has_right_to_left
 from lichen.words.languages import PSEUDO

@@ -159,8 +159,6 @@ class Words:
         }
         return self._form("", text.template, text.many or text.template, text.n).format_map(values)
 
-    tell = translate  # the released name
-
     def _form(self, context: str, singular: str, plural: str, n: int) -> str:
         forms = None if self._catalogue is None else self._catalogue.texts.get((context, singular))
         if self._catalogue is None or forms is None:

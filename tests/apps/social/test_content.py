@@ -7,12 +7,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.social import content as social
-from lichen.apps.social.content import Mention, Post, Vote
+from lichen.apps.social.content import Post
 from lichen.feed.canonical import canonicalize, encode_compact
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
+from lichen.feed.threads import Mention, parse_place
+from lichen.feed.votes import Vote, encode_vote, parse_vote
 from lichen.people import abouts
 from lichen.people.abouts import About
 
@@ -104,12 +106,12 @@ def test_about_nothing_is_no_about() -> None:
 )
 def test_only_positive_votes_are_likes(value: Any, read: Any) -> None:
     content = {"type": "vote", "vote": {"link": ROOT, "value": value, "expression": 1}}
-    assert social.parse_vote(content) == Vote(ROOT, read)
+    assert parse_vote(content) == Vote(ROOT, read)
 
 
 def test_vote_is_read_back_as_written() -> None:
     vote = Vote(ROOT, 1, "Yup")
-    assert social.parse_vote(social.encode_vote(vote)) == vote
+    assert parse_vote(encode_vote(vote)) == vote
 
 
 def test_contacts_have_both_members_for_old_clients() -> None:
@@ -141,8 +143,8 @@ def test_no_content_breaks_a_reader(members: Any, type_name: str) -> None:
     content = {**members, "type": type_name}
     social.parse_post(content)
     abouts.parse_about(content)
-    social.parse_vote(content)
-    social.parse_place(content)
+    parse_vote(content)
+    parse_place(content)
 
 
 @given(st.text(alphabet="[]()@%&#` \n=a", max_size=200))

@@ -9,18 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.apps.social.rules import (
-    ThreadMessage,
-    heads,
-    message_links,
-    plain_expression,
-    sort_thread,
-)
+from lichen.apps.social.rules import heads, sort_thread
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, is_msg_id, msg_id_from_bytes
+from lichen.feed.threads import ThreadMessage, message_links
 from lichen.people.rules import Claim, believable_ms, choose_value, name_skeleton
 from lichen.text.excerpts import first_line
+from lichen.text.expressions import plain_expression
 from lichen.text.lines import clean_line
 from lichen.words import SSB_BEGAN_S
 

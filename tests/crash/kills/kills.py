@@ -171,7 +171,7 @@ def _check_messages(story: Story, store: Store) -> None:
     messages = store.log.since(0, 10**6)
     check_chains(messages, store)
     check_audit(messages, store)
-    own = [stored for stored in messages if stored.feed == story.own]
+    own = [stored for stored in messages if stored.author == story.own]
     _check_own(own)
     keys = {stored.sequence: stored.key for stored in own}
     for description, promised in (("the publisher was told of", story.told), ("has", story.held)):

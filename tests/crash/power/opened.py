@@ -32,9 +32,9 @@ def opened(row: FoldRow) -> FoldRow:
     tips = Tips([ROOT])
     match row.sequence % 5:
         case 0:
-            text = encode_add_member(GROUP, [row.feed], tips)
+            text = encode_add_member(GROUP, [row.author], tips)
         case 1:
-            text = encode_exclude_member(GROUP, [row.feed], tips)
+            text = encode_exclude_member(GROUP, [row.author], tips)
         case _:
             text = encode_for_group({"type": "post"}, GROUP, tips)
     content = read_content(text)

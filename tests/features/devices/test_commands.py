@@ -106,7 +106,7 @@ def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
         )
 
     # The peer was killed.
-    assert run_command(home, "devices", "revoke", "tablet").returncode == 0
+    assert run_command(home, "devices", "remove", "tablet").returncode == 0
     assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket"
     restored = tmp_path / "restored"
     assert run_command(restored, "restore", str(tmp_path / "backup")).returncode == 0

@@ -331,7 +331,7 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
         assert "ever written" in ana.get(f"/network/invite?circle={segment}").text
         assert ana.post("/network/invite", form | {"circle": segment}).status == 400
         created = ana.run(
-            "invite", "friend", "--local", "--circle", "<b>mill", "--share-history", "--json"
+            "invite", "create", "--local", "--circle", "<b>mill", "--share-history", "--json"
         )
         link = json.loads(created.stdout)["link"]
 

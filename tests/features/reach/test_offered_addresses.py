@@ -205,7 +205,7 @@ def test_only_a_friend_from_outside_proves_a_way(open_peer: Any) -> None:
 def test_page_and_command_say_what_is_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     with peers(1) as (ana,):
         assert 'href="/network/reach"' in ana.get("/network/invite").text
-        assert "lichen reach" in ana.run("invite", "friend").stderr
+        assert "lichen reach" in ana.run("invite", "create").stderr
         onion = encode_address(NetAddress(ONION, 8008, ana.id, transport="onion"))
         monkeypatch.setattr(addresses.Addresses, "offered", (onion,))
         assert "no place to meet" not in ana.get("/network/invite").text
@@ -216,6 +216,6 @@ def test_page_and_command_say_what_is_needed(monkeypatch: pytest.MonkeyPatch) ->
         for text in (ONION, "works through Tor", "Lane"):
             assert text in invite_page.text
         assert ana.get(f"{invite_page.path}/code.svg").status == 200
-        printed = ana.run("invite", "friend", "--direct")
+        printed = ana.run("invite", "create", "--direct")
         assert addresses_in(printed.stdout) == [onion]
         assert "works through Tor" in printed.stderr

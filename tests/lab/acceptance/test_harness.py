@@ -9,12 +9,11 @@ from pathlib import Path
 import pytest
 
 from lichen.gossip.effects import Dial, Effect
-from lichen.gossip.events import Event, Woke
+from lichen.gossip.events import Event
 from lichen.gossip.node import Node
 from lichen.lab.acceptance import community, laptop
 from lichen.lab.acceptance.harness import (
     HANDSHAKE_BYTES,
-    AcceptanceTest,
     Baseline,
     Figure,
     FriendWatch,
@@ -23,9 +22,7 @@ from lichen.lab.acceptance.harness import (
     populate,
 )
 from lichen.lab.baselines.neighbours import RandomNeighbours, SsbConn
-from lichen.lab.faults.byzantine import Mute
 from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.world import World
 
 BENCH = Path(__file__).parents[3] / "bench" / "network.py"
 
@@ -113,21 +110,3 @@ def test_the_benchmark_runs_a_scenario_with_its_baselines() -> None:
     run = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
     assert (run["seed"], run["size"], run["passes"]) == (4, 20, True)
     assert set(run["figures"][0]["rivals"]) == {"random", "ssb-conn"}
-
-
-def test_a_scenario_written_with_the_released_names_runs() -> None:
-    def measure(seed: int, size: int) -> list[Figure]:
-        world = World(seed)
-        peer, *others = (world.add_peer(make_brain=NeverDials) for _ in range(size))
-        assert isinstance(peer.brain, NeverDials)
-        assert (peer.chance, peer.audit_chance) == (peer.rng, peer.audit_rng)
-        assert (world.chance, peer.untold) == (world.rng, 0)
-        peer.crook = mute = Mute()
-        assert peer.behaviour is mute
-        peer.offer(*others)
-        before = world.event_count
-        world.tell(peer, Woke())
-        return [Figure("events", "", world.event_count - before, at_least=1, rivals={})]
-
-    gate = AcceptanceTest(name="released", measure=measure, size=3)
-    assert gate.measure(1, gate.size)[0].passes

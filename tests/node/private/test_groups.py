@@ -150,18 +150,18 @@ async def test_members_are_fetched_however_far_they_are_and_only_while_one_is_in
             await peer_of(dan).groups.accept(group.id)
             published = await peer_of(dan).groups.publish(post("dan is here"), group.id)
             await until(lambda: texts(ada, published) == ["dan is here"])
-            assert not peer_of(bob).is_kept(DAN.id)
+            assert not peer_of(bob).replicates(DAN.id)
             assert bob.store.log.received(DAN.id) == 0
 
             await peer_of(bob).groups.accept(group.id)
             assert await until(lambda: texts(bob, published) == ["dan is here"])
-            assert peer_of(bob).is_kept(DAN.id)
+            assert peer_of(bob).replicates(DAN.id)
 
         async with open_peer("bob", identity=BOB, hops=1) as bob:
-            assert await until(lambda: peer_of(bob).is_kept(DAN.id))
+            assert await until(lambda: peer_of(bob).replicates(DAN.id))
             assert texts(bob, published) == ["dan is here"]
             await peer_of(bob).groups.leave(group.id)
-            assert await until(lambda: not peer_of(bob).is_kept(DAN.id))
+            assert await until(lambda: not peer_of(bob).replicates(DAN.id))
             [left] = peer_of(bob).groups.all()
             assert left.is_left
             assert BOB.id not in left.members
@@ -200,7 +200,7 @@ async def test_groups_are_there_again_with_the_own_feed_alone(
                 assert await until(
                     lambda new=new, published=published: None not in texts(new, published)
                 )
-                await until(lambda new=new: peer_of(new).is_kept(ADA.id))
+                await until(lambda new=new: peer_of(new).replicates(ADA.id))
                 assert peer_of(new).groups.get(group.id).creator == ADA.id
                 if old is bob:
                     assert peer_of(new).groups.get(other.id) is None

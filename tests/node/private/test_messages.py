@@ -52,7 +52,7 @@ class Letters:
         db.executemany(
             "INSERT OR IGNORE INTO letters VALUES(?,?,?)",
             [
-                (row.received_no, row.feed, str(row.content["text"]))
+                (row.received_no, row.author, str(row.content["text"]))
                 for row in rows
                 if isinstance(row.content, dict)
             ],

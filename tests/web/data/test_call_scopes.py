@@ -8,7 +8,7 @@ import pytest
 
 from lichen.api import publishers, tokens
 from lichen.api.methods import methods_of
-from lichen.apps import load_apps
+from lichen.apps import all_apps
 from lichen.features.tokens.commands import create_command
 from lichen.node.errors import ApiError
 from lichen.program.web_server import open_web
@@ -34,7 +34,7 @@ async def bearer(site: Any, *scopes: str) -> dict[str, str]:
 
 
 def test_only_reviewed_methods_and_members_have_a_scope() -> None:
-    methods = methods_of(load_apps())
+    methods = methods_of(all_apps())
     assert {
         name: " ".join(getattr(methods[name].request, "__struct_encode_fields__", ()))
         for name in tokens.CALLS
@@ -44,7 +44,7 @@ def test_only_reviewed_methods_and_members_have_a_scope() -> None:
 
 
 def test_a_scope_allows_one_method_and_other_scopes_gain_none() -> None:
-    names = [*methods_of(load_apps())]
+    names = [*methods_of(all_apps())]
 
     def allowed(*scopes: str) -> set[str]:
         token = tokens.Token("", "", 0, scopes)

@@ -101,7 +101,7 @@ def test_access_lists_admit_only_the_owner(user: User, capsys: pytest.CaptureFix
         (("export", "--force"), "nul.jsonl", "_nul.jsonl"),
         (("export", "--sqlite"), "news:today.db", "news_today.db"),
         (("bundle", "clock"), "aux.clock", "_aux.clock"),
-        (("bundle", "make", "--for", f"@{'A' * 43}=.ed25519"), "news:1.bundle", "news_1.bundle"),
+        (("bundle", "create", "--for", f"@{'A' * 43}=.ed25519"), "news:1.bundle", "news_1.bundle"),
     ],
 )
 def test_reserved_names_are_refused(

@@ -314,7 +314,7 @@ class _Collector:
 
 def event_of(stored: Stored, interests: Interests, network: SocialNetwork) -> Event | None:
     """Return the event of a message; None if it is hidden or does not concern the owner."""
-    if stored.author == interests.owner or stored.feed in network.hidden:
+    if stored.author == interests.owner or stored.author in network.hidden:
         return None
     row = decode_row(stored)
     # The content of a private message is a string. Those reach Activity as updates, if at all.

@@ -583,5 +583,3 @@ WATCHES: tuple[Watch, ...] = everyday(
     Watch("gatherings.one", watch_one),
     Watch("gatherings.lines", watch_lines),
 )
-
-__path__: list[str] = []  # released as a package; see lichen.moved

@@ -87,5 +87,3 @@ APP = App(
         ),
     ),
 )
-SOCIAL_APP = APP
-"""The released name of ``APP``."""

@@ -4,9 +4,6 @@ A *content* is the JSON object that an author puts into a message. The formats a
 ssb-typescript and of the JavaScript clients. Anybody can write any content, so parsing is tolerant:
 a member of the wrong type counts as absent, and unknown members are ignored. A parser returns None
 for a content of another type. A link is an id, or an object whose ``link`` is one.
-
-The imports that are marked as released must stay, even if they are unused here: released versions
-offered these names in this module, and other people's code may import them from it.
 """
 
 from collections.abc import Mapping
@@ -19,28 +16,10 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import (
     is_feed_id,
-    is_link,  # noqa: F401 (most were released in this module)
     is_msg_id,
     normalize_channel,
 )
-from lichen.feed.threads import NOWHERE as NOWHERE  # noqa: PLC0414 (released here)
-from lichen.feed.threads import Mention as Mention  # noqa: PLC0414 (released here)
-from lichen.feed.threads import parse_mentions as parse_mentions  # noqa: PLC0414 (released here)
-from lichen.feed.threads import parse_place as parse_place  # noqa: PLC0414 (released here)
-from lichen.feed.votes import Vote as Vote  # noqa: PLC0414 (released here)
-from lichen.feed.votes import encode_vote as encode_vote  # noqa: PLC0414 (released here)
-from lichen.feed.votes import parse_vote as parse_vote  # noqa: PLC0414 (released here)
-from lichen.people.abouts import (  # noqa: F401 (most were released in this module)
-    ABOUT_FIELDS,
-    About,
-    encode_block,
-    encode_follow,
-    encode_name,
-    encode_profile,
-    encode_unfollow,
-    link_of,
-    parse_about,
-)
+from lichen.feed.threads import Mention, parse_mentions, parse_place
 from lichen.text.markdown import links_in
 from lichen.text.references import Target, channels_meant
 

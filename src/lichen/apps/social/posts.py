@@ -28,7 +28,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
-from lichen.feed.threads import ThreadPosition
+from lichen.feed.threads import NOWHERE, ThreadPosition
 from lichen.people.mentions import Choices, Resolved, describe_names, resolve
 from lichen.people.network import as_hex, feeds_marked
 from lichen.people.records import Records
@@ -151,7 +151,7 @@ async def _check_position(peer: Peer, request: PublishPost) -> ThreadPosition:
             raise ApiError(
                 "usage", N_("Only a reply has a branch or a fork."), N_("Give root as well.")
             )
-        return social.NOWHERE
+        return NOWHERE
     if request.answers is not None:
         check_message_id(request.answers)
     await folded(peer)

@@ -5,20 +5,13 @@ are the messages of the thread that it links to. It comes after its causes, and 
 whatever the authors' clocks say. Ties are broken by time of receipt, then by claimed time, then by
 descending key. The *heads* are the messages that no other links to. A new reply links to them, so
 that it comes after everything.
-
-The imports that are marked as released are unused here. They stay because released versions offered
-these names in this module.
 """
 
 import heapq
 from collections.abc import Collection, Container, Iterable, Sequence
 
 from lichen.feed.message import MsgId
-from lichen.feed.threads import ThreadMessage as ThreadMessage  # noqa: PLC0414 (released here)
-from lichen.feed.threads import message_links as message_links  # noqa: PLC0414 (released here)
-from lichen.people.rules import Claim, believable_ms, choose_value, name_skeleton  # noqa: F401 (released here)
-from lichen.text.excerpts import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TITLES_KEPT  # noqa: F401 (released here)
-from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX, clean_expression, plain_expression  # noqa: F401 (released here)
+from lichen.feed.threads import ThreadMessage
 
 
 def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:

@@ -18,7 +18,6 @@ from itertools import islice
 
 from lichen.appkit.blocks import block_contents, unfollow_contents
 from lichen.apps.social import api, holds, names, revisions
-from lichen.apps.social import content as social
 from lichen.apps.social.posts import post
 from lichen.apps.social.publish import check_content, check_id, folded, is_encrypted, publish
 from lichen.apps.social.queries import threads
@@ -27,6 +26,7 @@ from lichen.apps.social.queries.reactions import own_vote
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
+from lichen.feed.votes import Vote, encode_vote
 from lichen.node.interface.app import Encoded
 from lichen.node.net.runs import encode_for_program
 from lichen.people import abouts
@@ -124,7 +124,7 @@ async def vote(peer: Peer, request: api.React) -> Published:
             )
         reaction = expression if value else None
         return await react_privately(peer, key, reaction, dry_run=request.dry_run)
-    content = social.encode_vote(social.Vote(key, *new_vote))
+    content = encode_vote(Vote(key, *new_vote))
     # ``qualified`` makes the different spellings of one emoji equal.
     is_same = (
         current is not None

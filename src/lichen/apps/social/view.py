@@ -25,14 +25,15 @@ from typing import Any
 
 import apsw
 
-from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
+from lichen.apps.social.content import Post, channels_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
 from lichen.feed.foreign import POST_EDIT, SHORT_POST
 from lichen.feed.marks import message_mark
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETIONS
-from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
+from lichen.feed.threads import parse_mentions, parse_place
+from lichen.feed.votes import parse_vote
 from lichen.sdk import FoldRow, feed_mark
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
 from lichen.text.references import channel_meant

@@ -273,5 +273,5 @@ devices_command = command_group(
     address_command,
     site_command,
     default="list",
-    synonyms={"add": "pair", "delete": "remove", "revoke": "remove"},
+    synonyms={"add": "pair", "delete": "remove"},
 )

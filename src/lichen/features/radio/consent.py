@@ -65,12 +65,12 @@ class Consents:
             for stored in (*indexed, *log.between(read_no + 1, EVERYTHING, [TYPE])):
                 match content_of(stored):
                     case {"type": "radio", "allowed": bool(is_allowed)}:
-                        sequences = changes.get(stored.feed, [])
+                        sequences = changes.get(stored.author, [])
                         # A message that arrived during the last ``read`` is read again.
                         is_new = not sequences or stored.sequence > sequences[-1]
                         was_allowed = len(sequences) % 2 == 1
                         if is_new and is_allowed != was_allowed:
-                            changes.setdefault(stored.feed, sequences).append(stored.sequence)
+                            changes.setdefault(stored.author, sequences).append(stored.sequence)
             # The changes are set before the clock, so that ``covered`` in another thread never
             # misses a withdrawal.
             self.changes = changes

@@ -105,5 +105,5 @@ token_command = command_group(
     list_command,
     remove_command,
     default="list",
-    synonyms={"delete": "remove", "revoke": "remove"},
+    synonyms={"delete": "remove"},
 )

@@ -66,9 +66,6 @@ class AcceptanceTest(msgspec.Struct, frozen=True):
     """The size for which the bounds are stated: peers, feeds or messages."""
 
 
-Gate = AcceptanceTest
-"""The released name, which programs may import."""
-
 Baseline = Callable[[LabPeer], Core] | None
 """None is the deployed core."""
 Scenario = Callable[[int, int, Baseline], list[Figure]]

@@ -156,7 +156,7 @@ class Sale:
     def seen_by(self, person: Person) -> Deal:
         """Return the deal according to one person's log."""
         steps = (
-            Step(row.key, deals.TYPES[row.type], row.feed, row.sequence)
+            Step(row.key, deals.TYPES[row.type], row.author, row.sequence)
             for row in person.read(*self.terms.people)
             if row.type in deals.TYPES and _member(row, "deal") == self.key
         )

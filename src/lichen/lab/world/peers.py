@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import sha256
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 import orjson
 
@@ -76,20 +76,8 @@ class Disk:
         return None
 
 
-def alias(name: str) -> Any:
-    """Return a property that reads and writes another attribute."""
-    return property(lambda self: getattr(self, name), lambda self, new: setattr(self, name, new))
-
-
 class LabPeer:
-    """One peer of a world. ``make_brain`` is the released name of ``make_core``."""
-
-    # The released names of attributes.
-    brain = alias("core")
-    chance = alias("rng")
-    audit_chance = alias("audit_rng")
-    crook = alias("behaviour")
-    untold = alias("unreported")
+    """One peer of a world."""
 
     def __init__(
         self,
@@ -101,7 +89,6 @@ class LabPeer:
         own: FeedId | None = None,
         contacts: tuple[Contact, ...] = (),
         address: str | None = None,
-        make_brain: Callable[[LabPeer], Core] | None = None,
     ) -> None:
         self.world = world
         self.number = number
@@ -145,7 +132,7 @@ class LabPeer:
         self.behaviour: Behaviour | None = None
         self.speaks_ebt = True
         self.core: Core
-        self._make_core = make_brain if make_core is None else make_core
+        self._make_core = make_core
         self._contacts = contacts
         self._clean_end = True
         world.register(self)

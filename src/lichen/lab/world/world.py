@@ -23,7 +23,7 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
 from lichen.lab.world.formats import LabFormat, SealedFormat
 from lichen.lab.world.links import End, Latency, Pipe, Uniform
-from lichen.lab.world.peers import LabPeer, alias
+from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.shell import SimulatedShell
 from lichen.store.ingest import Claimed
@@ -57,10 +57,6 @@ class Watcher:
 
 class World:
     """The peers, their links and the queue of scheduled steps."""
-
-    # The released names, which scenarios reach through ``LabPeer.world``.
-    chance = alias("rng")
-    tell = alias("dispatch")
 
     def __init__(
         self,

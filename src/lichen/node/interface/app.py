@@ -39,8 +39,6 @@ from lichen.node.private.messages import Opened
 from lichen.node.runtime.feature import Feature
 from lichen.node.runtime.feed_limit import Tie
 from lichen.node.runtime.references import ReferencesView
-from lichen.node.tasks import finish  # noqa: F401 (released here)
-from lichen.node.values import phrase_json, to_json  # noqa: F401 (released here)
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.pending_writes import track_writes
@@ -124,15 +122,13 @@ def answer[AnyCall: Call](
     *,
     reads: Reads = "never",
     lock: str = "",
-    alone: str = "",
 ) -> Method:
     """Return an untyped method that answers with the handler's result.
 
-    Methods with the same ``lock`` run one at a time. ``alone`` is the name that an earlier release
-    gave that parameter. The answer waits until changed notes and settings are saved. A draft or
-    read mark that cannot be saved fails the call only if the handler returns None.
+    Methods with the same ``lock`` run one at a time. The answer waits until changed notes and
+    settings are saved. A draft or read mark that cannot be saved fails the call only if the handler
+    returns None.
     """
-    lock = lock or alone
 
     async def run(call: AnyCall) -> AsyncGenerator[Item]:
         check = ReaderCheck.for_call(call.peer, call.args)
@@ -419,9 +415,6 @@ class App(msgspec.Struct, frozen=True):
         if self.private_pages is None:
             return bool(self.private_views)
         return page.path in self.private_pages
-
-
-Place = NavItem  # the name that an earlier release gave it
 
 
 def is_built_in(app: App) -> bool:

@@ -13,7 +13,6 @@ restricted subclass (``web/data/readonly.py``), which overrides some methods her
 - A *host* runs the peers of other people, and keeps their keys.
 - A *face* is the name and picture that the owner sees for a person. Names from private messages
   must never be published, since that would reveal them.
-- A *released* name was offered by an earlier release, and stays so that apps keep working.
 """
 
 import asyncio
@@ -37,7 +36,6 @@ from lichen.node.interface.delivery_state import Delivery, Obstacle
 from lichen.node.interface.hooks import ActivityItem, Composer
 from lichen.node.interface.member_faces import given_names, with_profiles
 from lichen.node.interface.push import Push
-from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.interface.storage import Storage
@@ -223,15 +221,10 @@ class Peer:
         """
         await self._service.context.folded(*views)
 
-    async def folded_all(
-        self, timeout_s: float = limits.FOLD_S_MAX, *, patience_s: float = 0
-    ) -> None:
-        """Wait until all public views have the whole log, for at most ``timeout_s``.
-
-        ``patience_s`` is the name that an earlier release gave that parameter.
-        """
+    async def folded_all(self, timeout_s: float = limits.FOLD_S_MAX) -> None:
+        """Wait until all public views have the whole log, for at most ``timeout_s``."""
         everything = asyncio.wrap_future(self._service.store.wait_folded())
-        await wait_at_most(patience_s or timeout_s, everything)
+        await wait_at_most(timeout_s, everything)
 
     def growth(self) -> asyncio.Event:
         """Return an event that is set when the log next grows.
@@ -658,30 +651,3 @@ class Peer:
             if peer.startswith(prefix)
         }
         return sorted(feeds)[:CANDIDATES_MAX]
-
-    # Released names
-
-    standing = status
-    is_kept = replicates
-
-    async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:
-        """Return ``ids_with_prefix(beginning, kind)``."""
-        return await self.ids_with_prefix(beginning, kind)
-
-    def alone(self, kind: str) -> asyncio.Lock:
-        """Return ``lock(kind)``."""
-        return self.lock(kind)
-
-    @property
-    def desk(self) -> Desk:
-        """The released form of ``drafts``, ``read_to`` and ``mark_read``."""
-        marks = self._service.store.local.read_marks
-        return Desk(self.drafts, self.read_to, self.mark_read, marks.clear)
-
-    @property
-    def further(self) -> Further:
-        """The released form of ``replication``."""
-        return Further(self._service.context, self._app)
-
-
-Standing = Status  # the name that an earlier release gave it

@@ -84,9 +84,8 @@ class Facts:
 
     __slots__ = ("_context", "_own", "_tables")
 
-    def __init__(self, service: Context, tables: Callable[[], Views]) -> None:
-        # A release took the ``Service`` here, under this name, so both are accepted.
-        self._context: Context = getattr(service, "context", service)
+    def __init__(self, context: Context, tables: Callable[[], Views]) -> None:
+        self._context = context
         self._tables = tables
         """Returns the views of private.db. Raises ApiError if they cannot be read."""
         self._own = feed_mark(self._context.keyring.id)

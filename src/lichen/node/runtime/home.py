@@ -447,7 +447,3 @@ def identity_exists(home: Home) -> ApiError:
 def network_key_default() -> bytes:
     """Return the key of the main Secure Scuttlebutt network."""
     return base64.b64decode(MAIN_NETWORK_KEY_BASE64)
-
-
-sync_directory = flush_folder
-"""The released name, which programs may import."""

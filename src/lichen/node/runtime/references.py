@@ -184,9 +184,9 @@ class References:
             )
             sources = log.at_numbers([*{int(number or 0) for _, number in links}])
             authors = {
-                source.received_no: source.feed
+                source.received_no: source.author
                 for source in sources
-                if source.feed in public_authors
+                if source.author in public_authors
             }
             yield from ((int(mark or 0), authors.get(int(number or 0))) for mark, number in links)
         if private := self._store.extra_views.get(PRIVATE_FILE):

@@ -593,6 +593,3 @@ room_command = _server_group(
     [*_COMMANDS, aliases_command, names_command],
     without=("hops", "verify", "hmac_key", "anyway"),
 )
-
-
-__path__: list[str] = []  # released as a package; see lichen.moved

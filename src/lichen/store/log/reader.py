@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import apsw
 import msgspec
@@ -42,31 +42,20 @@ class Stored(msgspec.Struct, frozen=True):
     ``received_no`` numbers all messages in the order in which this peer received them; use it for
     paging, but never publish it. ``received_ms`` is the time of receipt in milliseconds since the
     epoch. ``data`` is the message value as compact JSON, with private content still encrypted.
-    ``feed`` is the same as ``author``.
     """
 
     received_no: int
     key: MsgId
-    feed: FeedId
+    author: FeedId
     sequence: int
     received_ms: float
     data: bytes
     format: str = "classic"
 
-    if TYPE_CHECKING:
-
-        @property
-        def author(self) -> FeedId:
-            """The feed that published the message."""
-
     @property
     def signed(self) -> Stored:
         """The message as it was signed, before any edit or deletion."""
         return self
-
-
-# The field's own slot descriptor: unlike a property, it costs no call.
-Stored.author = Stored.feed  # type: ignore[assignment, method-assign]
 
 
 class Revised(Stored, frozen=True, kw_only=True):
@@ -184,7 +173,7 @@ class Log:
         """Return whether a message's signature was verified, by the audit or on receipt."""
         if isinstance(stored, Revised):
             return self.is_checked(stored.original) and self.is_checked(stored.by)
-        return self.is_audited(stored.feed, stored.sequence) or not stored.data.isascii()
+        return self.is_audited(stored.author, stored.sequence) or not stored.data.isascii()
 
     @property
     def cuts(self) -> int:

@@ -20,7 +20,7 @@ from lichen.store.errors import (
     StoreWriteFailed,
     writing,
 )
-from lichen.system.files import COPY_BYTES, flush_file, write_file
+from lichen.system.files import COPY_BYTES, write_file
 from lichen.words import N_, phrase_of
 
 MANIFEST_FILE = "manifest.json"
@@ -159,7 +159,3 @@ def using_folder(folder: Path, hint: str) -> Iterator[None]:
         raise BackupRefused(
             N_("The folder {path} cannot be used: {words}.", path=folder, words=reason), hint
         ) from error
-
-
-sync = flush_file
-"""The released name of ``flush_file``, which programs may import."""

@@ -294,7 +294,7 @@ def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:
     """Attach its original to a revision, if that is the same author's post for the same readers."""
     key = original_of(row.content) if isinstance(row.content, dict) else None
     stored = None if key is None else log.get(key)
-    opened = open_message(stored) if stored and stored.feed == row.feed else None
+    opened = open_message(stored) if stored and stored.author == row.author else None
     if stored is None or opened is None:
         return row
     original = opened_row(stored, opened)

@@ -8,7 +8,7 @@ messages first, resume after a crash, and rebuild a view at any time.
 import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 import apsw
 import msgspec
@@ -35,9 +35,8 @@ _LONE_SURROGATE = re.compile(rb"(?<!\\)((?:\\\\)*)\\ud[89a-f][0-9a-f]{2}")
 class FoldRow(msgspec.Struct, frozen=True, gc=False):
     """One decoded message, as ``View.fold`` gets it.
 
-    ``received_no``, ``key``, ``author``, ``sequence`` and ``received_ms`` are as in ``Stored``;
-    ``feed`` is the same as ``author``. ``timestamp`` is the time that the author claims, in
-    milliseconds.
+    ``received_no``, ``key``, ``author``, ``sequence`` and ``received_ms`` are as in ``Stored``.
+    ``timestamp`` is the time that the author claims, in milliseconds.
 
     ``content`` is untrusted: an object that can hold anything or, for a message that was not
     decrypted, a string, in which case ``type`` is None. Lone surrogates, which SQLite cannot store,
@@ -47,7 +46,7 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
 
     received_no: int
     key: MsgId
-    feed: FeedId
+    author: FeedId
     sequence: int
     timestamp: float
     received_ms: float
@@ -65,18 +64,8 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     is_silenced: bool = False
     """Whether its group does not show it. Only a view with ``visibilities`` gets such rows."""
 
-    if TYPE_CHECKING:
-
-        @property
-        def author(self) -> FeedId:
-            """The feed that published the message."""
-
     def __repr__(self) -> str:
         return f"FoldRow({self.key})"  # the content may be decrypted private text
-
-
-# The field's own slot descriptor: unlike a property, it costs no call.
-FoldRow.author = FoldRow.feed  # type: ignore[assignment, method-assign]
 
 
 class View(Protocol):
@@ -158,7 +147,7 @@ def decode_row(stored: Stored) -> FoldRow:
         return FoldRow(
             stored.received_no,
             stored.key,
-            stored.feed,
+            stored.author,
             stored.sequence,
             float(value["timestamp"]),
             stored.received_ms,
@@ -242,7 +231,7 @@ def _with_original(log: Log, row: FoldRow) -> FoldRow:
     """Attach its original to a revision. That is earlier in the same feed, so it is stored."""
     key = original_of(row.content) if isinstance(row.content, dict) else None
     stored = None if key is None else log.get(key)
-    if stored is None or stored.feed != row.feed:
+    if stored is None or stored.author != row.author:
         return row
     original = decode_row(stored)
     if original.type not in REVISES[row.type]:

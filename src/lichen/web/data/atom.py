@@ -23,6 +23,7 @@ from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Sent, Shown, Visit
 from lichen.people.faces import faces
+from lichen.people.namesakes import short_id
 from lichen.people.network import network_of
 from lichen.sdk.entries import Entry, read_entry, title_of
 from lichen.sdk.forms import feed_at, message_at
@@ -30,7 +31,6 @@ from lichen.store.log import Stored
 from lichen.store.log.reader import Revised
 from lichen.text.lines import clean_line
 from lichen.text.references import channel_meant
-from lichen.web.rendering import short_id
 from lichen.web.text.markdown import PATHS, plain, render
 from lichen.words import N_
 
@@ -88,7 +88,7 @@ async def send_atom(visit: OwnVisit) -> Answer:
     """Send the Atom feed with the subject's newest posts."""
     subject = await _find_subject(visit)
     replicated_authors = set(
-        filter(visit.peer.is_kept, {stored.author for stored in subject.posts})
+        filter(visit.peer.replicates, {stored.author for stored in subject.posts})
     )
     body = await asyncio.to_thread(_encode_feed, visit, subject, replicated_authors)
     return Sent(body, "application/atom+xml; charset=utf-8")

@@ -579,5 +579,3 @@ PAGES: tuple[Page, ...] = everyday(
 WATCHES: tuple[Watch, ...] = everyday(
     Watch("git.issue", watch_issue), Watch("git.revision", watch_revision)
 )
-
-__path__: list[str] = []  # released as a package; see lichen.moved

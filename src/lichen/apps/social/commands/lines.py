@@ -11,6 +11,7 @@ Poncho Wonky and Oasis are other Scuttlebutt apps, which have message types of t
 from lichen.apps.social import content as social
 from lichen.feed.refs import is_feed_id
 from lichen.feed.revisions import original_of
+from lichen.feed.votes import parse_vote
 from lichen.people import abouts
 from lichen.sdk.cli import Content, NameLookup, _, safe_line, short_id
 
@@ -63,7 +64,7 @@ def about_line(content: Content, author: str, names: NameLookup) -> str:
 
 def vote_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a like, or its withdrawal."""
-    vote = social.parse_vote(content)
+    vote = parse_vote(content)
     if vote is None:
         return ""
     summary = _("likes {message}") if vote.value > 0 else _("no longer likes {message}")

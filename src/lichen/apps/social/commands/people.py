@@ -9,7 +9,6 @@ import click
 
 from lichen.apps.social import api
 from lichen.apps.social.commands.block_warnings import warn_of_block
-from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.apps.social.commands.public_network import note_if_public_network_is_off
 from lichen.cli.removal import block_and_remove
 from lichen.sdk import Published, Request

@@ -48,6 +48,7 @@ from lichen.sdk.web import (
     message_in,
     read_entry,
     segment_of,
+    title_of,
 )
 
 
@@ -91,7 +92,7 @@ class Composer(msgspec.Struct, frozen=True):
     @property
     def question(self) -> str:
         """Return the first words of the message being replied to."""
-        return "" if self.answered is None else threads.title_of(self.answered)
+        return "" if self.answered is None else title_of(self.answered)
 
 
 def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:

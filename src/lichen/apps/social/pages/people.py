@@ -225,7 +225,7 @@ async def _replies(
     roots = {entry.place.root for entry in page.entries if entry.place.root}
     stored_roots = await asyncio.to_thread(visit.peer.log.with_keys, roots)
     starters = {
-        key: root.author for key, root in stored_roots.items() if root.feed not in network.hidden
+        key: root.author for key, root in stored_roots.items() if root.author not in network.hidden
     }
     return {"page": page, "likes": likes, "starters": starters}, set(starters.values())
 

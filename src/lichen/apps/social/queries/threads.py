@@ -41,8 +41,7 @@ from lichen.feed.threads import ThreadPosition
 from lichen.people.network import as_hex
 from lichen.people.records import Records
 from lichen.sdk import Cause, SocialNetwork, Stored, as_marks, feed_mark, network_of
-from lichen.sdk.web import Entry, read_entry
-from lichen.sdk.web import title_of as title_of  # noqa: PLC0414 (released here)
+from lichen.sdk.web import Entry, read_entry, title_of
 
 THREAD_MESSAGES_MAX = 5000
 """How many of a thread's newest replies are read and sorted: about a second's work."""

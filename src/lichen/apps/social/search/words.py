@@ -23,11 +23,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import cache, lru_cache
 from typing import NamedTuple
 
-from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
 from lichen.feed.foreign import authors_of, is_meant_private
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_feed_id, is_msg_id
+from lichen.feed.threads import parse_mentions
 from lichen.sdk import link_of
 from lichen.text.references import channels_meant, without_references
 from lichen.text.search_keys import spellings, typed_spellings

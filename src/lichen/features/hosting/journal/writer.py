@@ -97,7 +97,7 @@ class JournalWriter:
             self._append(Entry(time.time(), deleted=deleted))
         for batch in _batches(self._new_messages()):
             messages = [
-                Written(stored.feed, stored.sequence, stored.received_ms, stored.data)
+                Written(stored.author, stored.sequence, stored.received_ms, stored.data)
                 for stored in batch
             ]
             self._append(Entry(time.time(), messages=messages, receipts=_receipts(batch, authors)))
@@ -193,9 +193,9 @@ def _receipts(
     A browser repeats an item of its outbox until its peer confirms it. Without the receipt, a
     repeat after a restore would be published twice.
     """
-    keys = {message.key for message in batch if message.feed in authors}
+    keys = {message.key for message in batch if message.author in authors}
     receipts: dict[FeedId, dict[str, ItemReceipt]] = {}
-    for feed in authors.keys() & {message.feed for message in batch}:
+    for feed in authors.keys() & {message.author for message in batch}:
         with suppress(StoreError):  # one member's closed or damaged log must not stop the journal
             for item, receipt in authors[feed].item_receipts().items():
                 if receipt.key in keys:

@@ -452,5 +452,5 @@ invite_command = command_group(
     requests_command,
     confirm_command,
     refuse_command,
-    synonyms={"friend": "create", "delete": "remove", "revoke": "remove"},
+    synonyms={"delete": "remove"},
 )

@@ -108,8 +108,7 @@ async def create_command(
 )
 @_file_argument
 @click.option("--anyway", is_flag=True, help=_("Read it although it was made for somebody else."))
-@click.option("--force", is_flag=True, hidden=True)  # the released name of --anyway
-async def read_command(session: Session, file: Path, anyway: bool, force: bool) -> int:
+async def read_command(session: Session, file: Path, anyway: bool) -> int:
     """Verify the messages and files in a bundle, and keep those that you want.
 
     Your blocks and your number of steps apply, as with a connection. Of a bundle that is cut off,
@@ -118,7 +117,7 @@ async def read_command(session: Session, file: Path, anyway: bool, force: bool) 
     out = session.out
     report = None
     async with session.client() as client:
-        async for report in api.ReadBundle(absolute_path(file), anyway or force).stream(client):
+        async for report in api.ReadBundle(absolute_path(file), anyway).stream(client):
             if report.done:
                 _print_read_report(out, report)
             elif out.is_error_tty:
@@ -204,5 +203,4 @@ bundle_command = command_group(
     clock_command,
     create_command,
     read_command,
-    synonyms={"make": "create"},
 )
