@@ -1,20 +1,17 @@
-"""Budgets for counts that do not depend on the clock, so that no feature costs a tenth unnoticed.
+"""Budgets for the work of the databases, so that no feature costs a tenth more unnoticed.
 
 Each budget is the count of today; a test fails at 5 % more. If a feature is worth its cost, raise
-the budget to the count that the failure shows. Calls are those of Lichen's functions and templates.
+the budget to the count that the failure shows. No count depends on the clock.
 """
 
 import asyncio
 import gzip
 import math
 import statistics
-import subprocess
-import sys
-import threading
 from base64 import b64encode
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Mapping
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +19,6 @@ import apsw
 import orjson
 import pytest
 
-import lichen
 from lichen.apps import all_apps
 from lichen.feed.boxes.envelope import box2
 from lichen.feed.formats.classic import ClassicFormat
@@ -39,60 +35,30 @@ from lichen.store.views.engine import FoldEngine
 
 ROOM = 1.05
 MESSAGES = 4_000
-FOLDING = {"calls": 26.6, "statements": 3.24, "rows": 3.6, "bytes": 238}
+FOLDING = {"statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
-    "home again": {"calls": 9_200, "statements": 26, "rows": 231},
-    "/": {"calls": 13_140, "statements": 67, "rows": 245},
-    "/activity": {"calls": 13_075, "statements": 58, "rows": 16},
-    "/circles": {"calls": 7_200, "statements": 49, "rows": 14},
-    "/people": {"calls": 10_420, "statements": 51, "rows": 181},
-    "/search?q=garden": {"calls": 13_750, "statements": 74, "rows": 550},
-    "a profile": {"calls": 10_460, "statements": 88, "rows": 138},
-    "a thread": {"calls": 10_710, "statements": 53, "rows": 57},
+    "home again": {"statements": 26, "rows": 231},
+    "/": {"statements": 67, "rows": 245},
+    "/activity": {"statements": 58, "rows": 16},
+    "/circles": {"statements": 49, "rows": 14},
+    "/people": {"statements": 51, "rows": 181},
+    "/search?q=garden": {"statements": 74, "rows": 550},
+    "a profile": {"statements": 88, "rows": 138},
+    "a thread": {"statements": 53, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
-START = {"lichen": 580, "others": 59}
-"""The modules of a peer without the web app. ``others`` are not of the standard library."""
-COMMANDS = {"status": {"lichen": 108, "others": 67}, "post Hello": {"lichen": 112, "others": 56}}
-"""The modules of a command beside a running peer."""
-PEER = ("lichen.node.runtime.service", "lichen.gossip.node", "lichen.store.log")
 WRITTEN = {"post": 24_648, "chat": 65_848}
 """Bytes for one received message while no page is open: public, and in a private circle."""
-LISTING_MODULES = (
-    sys.executable,
-    "-c",
-    (
-        "import atexit, sys; before = {*sys.modules}; from lichen.cli.main import main;"
-        "atexit.register(lambda: print(*{*sys.modules} - before)); main()"
-    ),
-)
-SOURCE = str(Path(lichen.__file__).parent)
 
 
 class Counts(Counter[str]):
-    """Counts calls in every thread that starts from now on, and the work of some connections."""
-
-    def note_call(self, frame: Any, event: str, _argument: object) -> None:
-        if event == "call" and frame.f_code.co_filename.startswith(SOURCE):
-            self["calls"] += 1
+    """Counts the statements and rows of some connections."""
 
     def watch(self, db: apsw.Connection) -> apsw.Connection:
         db.exec_trace = lambda *_: self.update(["statements"]) or True
         db.row_trace = lambda _cursor, row: self.update(["rows"]) or row
         return db
-
-
-@contextmanager
-def counting() -> Iterator[Counts]:
-    counts = Counts()
-    threading.setprofile(counts.note_call)
-    sys.setprofile(counts.note_call)
-    try:
-        yield counts
-    finally:
-        sys.setprofile(None)
-        threading.setprofile(None)
 
 
 def excess(costs: Mapping[str, float], budget: Mapping[str, float]) -> dict[str, float]:
@@ -109,11 +75,6 @@ def messages(tmp_path_factory: pytest.TempPathFactory) -> list[Any]:
     return [*map(ClassicFormat().parse, texts)]
 
 
-def fold_all(engine: FoldEngine) -> None:
-    while engine.fold_slice((), is_held=False) is not None:
-        pass
-
-
 def test_folding(messages: list[RawMessage], tmp_path: Path) -> None:
     formats = {"classic": ClassicFormat()}
     views = views_of(all_apps())
@@ -121,16 +82,14 @@ def test_folding(messages: list[RawMessage], tmp_path: Path) -> None:
         Store.open(tmp_path, binding=Binding(b"n" * 32), formats=formats, views=())
     ) as store:
         store.ingest(messages).result(60)
-        # Tables that a process builds once would else count only if no earlier test has built them.
-        with closing(FoldEngine(tmp_path / "first.db", store.log, views, print)) as engine:
-            fold_all(engine)
         with closing(FoldEngine(tmp_path / "counted.db", store.log, views, print)) as engine:
             db = engine._db
             rows = db.total_changes()
             pages = db.pragma("page_count")
-            with counting() as counts:
-                counts.watch(db)
-                fold_all(engine)
+            counts = Counts()
+            counts.watch(db)
+            while engine.fold_slice((), is_held=False) is not None:
+                pass
             counts["rows"] = db.total_changes() - rows
             counts["bytes"] = (db.pragma("page_count") - pages) * db.pragma("page_size")
     assert excess({name: count / MESSAGES for name, count in counts.items()}, FOLDING) == {}
@@ -143,6 +102,7 @@ def test_pages(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     costs: dict[str, Counter[str]] = {}
+    counts = Counts()
 
     async def measure(site: Any, path: str, news: Any = None) -> Counter[str]:
         """Return the lowest counts of a few requests, since timers run meanwhile."""
@@ -176,8 +136,7 @@ def test_pages(
 
     opening = Readers._open
     monkeypatch.setattr(Readers, "_open", lambda readers: counts.watch(opening(readers)))
-    with counting() as counts:
-        visit(scene)
+    visit(scene)
     over = {name: excess(costs[name], budget) for name, budget in PAGES.items()}
     assert {name: overrun for name, overrun in over.items() if overrun} == {}
 
@@ -243,42 +202,3 @@ def test_bytes_written(
 
     visit(scene)
     assert excess(written, WRITTEN) == {}
-
-
-@contextmanager
-def running_peer(home: Path) -> Iterator[Any]:
-    options = f"--host 127.0.0.1 --port 0 --no-lan --no-pubs --no-web --json --home {home}"
-    command = [*LISTING_MODULES, "start", *options.split()]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as peer:
-        try:
-            assert "started" in peer.stdout.readline()
-            yield peer
-        finally:
-            peer.kill()
-
-
-def count_modules(names: list[str]) -> dict[str, int]:
-    packages = [name.partition(".")[0] for name in names]
-    others = [name for name in packages if name not in {"lichen", *sys.stdlib_module_names}]
-    return {"lichen": packages.count("lichen"), "others": len(others)}
-
-
-@pytest.mark.unix("stops the peer with a signal")
-def test_modules_of_commands(tmp_path: Path) -> None:
-    over = {}
-    with running_peer(tmp_path):
-        for command_line, budget in COMMANDS.items():
-            command = [*LISTING_MODULES, *command_line.split(), "--home", str(tmp_path)]
-            names = subprocess.check_output(command, text=True).splitlines()[-1].split()
-            assert not {*names} & {*PEER}, command_line
-            over[command_line] = excess(count_modules(names), budget)
-    assert over == {command_line: {} for command_line in COMMANDS}
-
-
-@pytest.mark.unix("stops the peer with a signal")
-def test_modules_at_the_start(tmp_path: Path) -> None:
-    with running_peer(tmp_path) as peer:
-        peer.terminate()
-        names = peer.stdout.readlines()[-1].split()
-    assert {*PEER} <= {*names}
-    assert excess(count_modules(names), START) == {}

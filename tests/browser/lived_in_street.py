@@ -1,54 +1,44 @@
-"""Alder Road after five weeks of use, and the addresses of its pages.
+"""Alder Road after five weeks of use.
 
 Maren hosts four neighbours on her Wi-Fi, and a fifth has moved away. She has named no deputy, has
 not written down her recovery words, and her only backup is old.
 
 Peers and browsers get fixed dates in UTC, so no page depends on when a test runs. Maren acts
-through the API, and her neighbours send forms. Releases keep both, so the street can be built
-whatever the pages look like, and also with 0.5.0.
+through the API, and her neighbours send forms.
 """
 
 import datetime as dt
-import os
 import re
-import shutil
 import struct
 import subprocess
 import sys
 import time
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import httpx
 import orjson
 from peers import CALL_S_MAX, port_for, wait_until
 from playwright.sync_api import Browser, BrowserContext
-from releases import Release, segment_of
 
+from lichen.sdk.web import segment_of
 from lichen.web.phone_time import BROWSER_TIME
 from windows import WebPeer, confined_context
 
 TODAY = dt.datetime(2025, 5, 14, 18, tzinfo=dt.UTC)
 """A Wednesday evening, when the pages are visited."""
 HOUSES = {"Greta": "12a", "Owen": "7", "Priya": "9", "Tom": "4", "Ines": "15"}
+IN_UTC = ("env", "TZ=UTC")
 AGREE = "0"
 DISAGREE = "1"
-
-
-class View(NamedTuple):
-    """A page as one person sees it."""
-
-    url: str
-    cookies: httpx.Cookies | None = None
-    """None for somebody who is not signed in."""
 
 
 class Person:
     """Somebody whose browser sends forms and runs no scripts."""
 
     def __init__(self, origin: str, stack: ExitStack) -> None:
-        self._origin = origin
+        self.origin = origin
         self._http = stack.enter_context(
             httpx.Client(
                 base_url=origin,
@@ -59,6 +49,10 @@ class Person:
                 timeout=CALL_S_MAX,
             )
         )
+
+    @property
+    def cookies(self) -> httpx.Cookies:
+        return self._http.cookies
 
     def read(self, path: str) -> str:
         """Return the HTML of a page, which may be an error."""
@@ -79,23 +73,16 @@ class Person:
         """Return the value that a page gives to a field of its form."""
         return re.findall(rf'name="{name}"[^>]*\svalue="([^"]*)"', self.read(path))[0]
 
-    def view(self, path: str) -> View:
-        return View(self._origin + path, self._http.cookies)
-
 
 class LivedInStreet:
-    """Builds the street, whose peers end with the stack. With ``release``, they run that one."""
+    """Builds the street, whose peers end with the stack."""
 
-    def __init__(self, folder: Path, stack: ExitStack, release: Release | None = None) -> None:
+    def __init__(self, folder: Path, stack: ExitStack) -> None:
         self._folder = folder
         self._stack = stack
         self._clock = folder / "clock"
         self._clock.touch()
-        self._environment = ["env", "TZ=UTC"]
-        if release:
-            python_path = f"{release.unpack_code(folder)}:{os.environ['PYTHONPATH']}"
-            self._environment.append(f"PYTHONPATH={python_path}")
-        self._neighbours: dict[str, Person] = {}
+        self.neighbours: dict[str, Person] = {}
 
         self._go_to(days_ago=35)
         self._host = self._peer("maren").start()
@@ -104,42 +91,6 @@ class LivedInStreet:
         self._live_last_week()
         self._go_to(days_ago=0)
         self.maren = self._sign_in(self._host)
-        # The first poster has expired.
-        self._poster_link = self._host.call("poster.make", self._circle)["host_link"]
-
-    def everyday_views(self) -> dict[str, View]:
-        """Return the twelve most used pages, by name."""
-        maren = self.maren
-        tom = self._neighbours["Tom"]
-        circle = segment_of(self._circle)
-        return {
-            "founder's Home": maren.view("/"),
-            "neighbour's Home": tom.view("/"),
-            "chat": tom.view(self._chat_path),
-            "Chats": tom.view("/private"),
-            "People": tom.view("/circles/people"),
-            "Me": maren.view("/settings/me"),
-            "Settings": maren.view("/settings"),
-            "join": View(self._poster_link),
-            "open question": tom.view(_question_path(self._sundays)),
-            "finished question": tom.view(_question_path(self._mower)),
-            "offer": tom.view(self._drill_path),
-            "ask a question": tom.view(f"/questions/new?circle={circle}&kind=proposal"),
-        }
-
-    def rare_views(self) -> dict[str, View]:
-        """Return the pages of rare, important moments, by name. Starts two more peers."""
-        restored = self._peer("restored")
-        self._run(restored, "restore", str(self._backup))
-        shutil.copy(self._host.home / "secret", restored.home)  # a plain backup has no key
-        newcomer = self._sign_in(self._peer("ben").start())
-        newcomer.send("/welcome/name", name="Ben")
-        return {
-            "after a restore": self._sign_in(restored.start()).view("/publishing"),
-            "Anywhere": self.maren.view("/settings/hosting/anywhere"),
-            "moving away": self._neighbours["Tom"].view("/circles/moving-away"),
-            "welcome": newcomer.view("/welcome"),
-        }
 
     def _found_circle(self) -> None:
         host = self._host
@@ -152,7 +103,7 @@ class LivedInStreet:
         site = host.call("lichen.hostOnWifi", {"port": port_for(host)})["site"]
         poster_link = host.call("poster.make", self._circle)["host_link"]
         for name, house in HOUSES.items():
-            neighbour = self._neighbours[name] = Person(site["origin"], self._stack)
+            neighbour = self.neighbours[name] = Person(site["origin"], self._stack)
             neighbour.send(poster_link, name=name, place=house)
         wait_until(lambda: len(host.call("poster.requests", self._circle)) == len(HOUSES))
         feeds = [request["feed"] for request in host.call("poster.requests", self._circle)]
@@ -168,30 +119,28 @@ class LivedInStreet:
             "choice", "Which colour for the gate?", options=["Green", "Blue"], until="2025-04-16"
         )
         self._answer(colour, "Greta", "Owen", "Tom", choice="0")
-        self._drill_path = self._offer("Drill")
+        self._offer("Drill")
         self._ladder_path = self._offer("Ladder, 3 m")
 
         self._go_to(days_ago=27)
         self._say("Ines", "We are moving on Friday. Goodbye, all!")
         self._wait_until_closed(bench, colour)
-        ines = self._neighbours.pop("Ines")
+        ines = self.neighbours.pop("Ines")
         terms = ines.field("/circles/moving-away", "sure")
         ines.send("/circles/moving-away", act="begin", sure=terms)
         wait_until(lambda: "left" in {member["state"] for member in self._members()})
-        self._backup = self._folder / "backup"
-        self._run(self._host, "backup", str(self._backup))
+        backup = self._folder / "backup"
+        self._run(self._host, "backup", str(backup))
 
     def _live_last_week(self) -> None:
         self._go_to(days_ago=6)
-        self._mower = self._ask("proposal", "Buy a shared mower", until="2025-05-13 12:00")
-        self._answer(self._mower, "Greta", "Owen", "Tom", choice=AGREE)
-        self._answer(self._mower, "Priya", choice=DISAGREE)
+        mower = self._ask("proposal", "Buy a shared mower", until="2025-05-13 12:00")
+        self._answer(mower, "Greta", "Owen", "Tom", choice=AGREE)
+        self._answer(mower, "Priya", choice=DISAGREE)
         rota = self._ask("sign-up", "Put the bins out", options=["2025-05-20 07:00: 1"], weeks=4)
         self._answer(rota, "Owen", add="0")
-        self._sundays = self._ask(
-            "proposal", "Close the street to cars on Sundays", until="2025-05-24"
-        )
-        self._answer(self._sundays, "Greta", "Priya", choice=AGREE)
+        sundays = self._ask("proposal", "Close the street to cars on Sundays", until="2025-05-24")
+        self._answer(sundays, "Greta", "Priya", choice=AGREE)
         dates = ["2025-06-14 15:00", "2025-06-21 15:00"]
         party = self._ask("date", "Street party", options=dates, until="2025-05-28")
         self._answer(party, "Greta", "Owen", "Tom", add="0")
@@ -201,7 +150,7 @@ class LivedInStreet:
 
         self._go_to(days_ago=1)
         self._say("Owen", "I will bring the ladder back on Saturday.")
-        self._wait_until_closed(self._mower)
+        self._wait_until_closed(mower)
         self._go_to(days_ago=0.1)
         self._say("Greta", "Whose cat is this in my kitchen?")
         self._say("Maren", "Not mine.")
@@ -209,7 +158,7 @@ class LivedInStreet:
         self._say("Tom", "He was at ours this morning.")
 
     def _lend_ladder(self) -> None:
-        owen = self._neighbours["Owen"]
+        owen = self.neighbours["Owen"]
         owen.wait_for(self._ladder_path, "Ladder")
         owen.send(f"{self._ladder_path}/ask")
         wait_until(lambda: self._list("market.mine"))
@@ -224,8 +173,8 @@ class LivedInStreet:
         if name == "Maren":
             self._host.call("groups.write", {"group": self._group, "text": text})
         else:
-            self._neighbours[name].send(self._chat_path, text=text)
-        for neighbour in self._neighbours.values():
+            self.neighbours[name].send(self._chat_path, text=text)
+        for neighbour in self.neighbours.values():
             neighbour.wait_for(self._chat_path, text)
 
     def _ask(self, kind: str, title: str, **details: Any) -> str:
@@ -238,8 +187,8 @@ class LivedInStreet:
         path = _question_path(poll_id)
         count = self._poll(poll_id)["answerCount"]
         for name in names:
-            self._neighbours[name].wait_for(path, self._poll(poll_id)["title"])
-            self._neighbours[name].send(f"{path}/card", **form)
+            self.neighbours[name].wait_for(path, self._poll(poll_id)["title"])
+            self.neighbours[name].send(f"{path}/card", **form)
             count += 1
             wait_until(lambda count=count: self._poll(poll_id)["answerCount"] == count)
 
@@ -269,14 +218,14 @@ class LivedInStreet:
         with self._clock.open("r+b") as file:  # peers have mapped it, so it must not be emptied
             file.write(struct.pack("d", now_s - time.time()))
         # A host closes no question until a phone agrees that the deadline has passed.
-        for neighbour in self._neighbours.values():
+        for neighbour in self.neighbours.values():
             neighbour.tell_time(now_s)
 
     def _peer(self, name: str) -> WebPeer:
         """Return a peer on the street's clock, which is not started yet."""
         peer = WebPeer(
             self._folder / name,
-            within=self._environment,
+            within=IN_UTC,
             serving=("--host", "127.0.0.1", "--no-lan", "--no-pubs"),
         )
         peer.program = (str(Path(__file__).with_name("lived_in_peer.py")), str(self._clock))
@@ -284,8 +233,8 @@ class LivedInStreet:
         return peer
 
     def _run(self, peer: WebPeer, *arguments: str) -> None:
-        """Run a command with the street's clock and release, which ``peer.command`` lacks."""
-        program = [*self._environment, sys.executable, *peer.program]
+        """Run a command with the street's clock, which ``peer.command`` lacks."""
+        program = [*IN_UTC, sys.executable, *peer.program]
         command = [*program, *arguments, "--home", str(peer.home)]
         ended = subprocess.run(command, capture_output=True, timeout=CALL_S_MAX, check=False)
         assert ended.returncode == 0, ended.stderr
@@ -300,11 +249,10 @@ def _question_path(poll_id: str) -> str:
     return f"/questions/{segment_of(poll_id)}"
 
 
-def context_for(browser: Browser, view: View, **settings: Any) -> BrowserContext:
-    """Return a browser context at the street's date, signed in as the person who has a view."""
-    context = confined_context(browser, ignore_https_errors=True, timezone_id="UTC", **settings)
+def context_for(browser: Browser, person: Person) -> BrowserContext:
+    """Return a browser context at the street's date, signed in as a person."""
+    context = confined_context(browser, ignore_https_errors=True, timezone_id="UTC")
     context.clock.set_fixed_time(TODAY)
-    origin = str(httpx.URL(view.url).join("/"))
-    for name, value in (view.cookies or {}).items():
-        context.add_cookies([{"name": name, "value": value, "url": origin}])
+    for name, value in person.cookies.items():
+        context.add_cookies([{"name": name, "value": value, "url": person.origin}])
     return context

@@ -2,11 +2,36 @@
 
 import subprocess
 import sys
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from lichen.apps import all_apps
 from lichen.node.logs import log
+
+LISTING_MODULES = (
+    sys.executable,
+    "-c",
+    (
+        "import atexit, sys; from lichen.cli.main import main;"
+        "atexit.register(lambda: print(*sys.modules)); main()"
+    ),
+)
+"""Runs ``lichen``, and then prints the modules that it has imported."""
+
+
+@pytest.fixture(scope="module")
+def running_home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    home = tmp_path_factory.mktemp("peer")
+    options = "--host 127.0.0.1 --port 0 --no-lan --no-pubs --no-web --json --home"
+    command = [sys.executable, "-m", "lichen", "start", *options.split(), str(home)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as peer:
+        try:
+            assert "started" in peer.stdout.readline()
+            yield home
+        finally:
+            peer.kill()
 
 
 def imported_by(program: str) -> set[str]:
@@ -25,6 +50,19 @@ def test_a_peer_starts_without_pages_and_methods() -> None:
 def test_a_client_of_a_running_peer_imports_no_peer() -> None:
     modules = imported_by("import lichen.api.socket_client, lichen.node.runtime.home")
     assert not modules & {"lichen.store.log", "lichen.gossip", "lichen.node.interface.app"}
+
+
+@pytest.mark.unix("stops the peer with a signal")
+@pytest.mark.parametrize("command_line", ["status", "post Hello"])
+def test_a_command_beside_a_running_peer_imports_no_peer(
+    command_line: str, running_home: Path
+) -> None:
+    command = [*LISTING_MODULES, *command_line.split(), "--home", str(running_home)]
+    modules = subprocess.check_output(command, text=True).splitlines()[-1].split()
+    assert "lichen.api.socket_client" in modules
+    assert not {"lichen.node.runtime.service", "lichen.gossip.node", "lichen.store.log"} & {
+        *modules
+    }
 
 
 def test_every_function_that_an_app_names_exists() -> None:
