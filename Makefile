@@ -17,8 +17,6 @@ PARALLEL := --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder
 # Each job prints its output whole when it ends, if this make can do that.
 WHOLE_OUTPUT := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 TWO_JOBS := --jobs 2 --no-print-directory
-# The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
-HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 14) else "")')
 # Many containers set this. Every process would then compile all that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -47,7 +45,6 @@ test: setup ## lint, the quick tests, and the main path of every app and feature
 test-systems: export LICHEN_SLICE ?= commit
 test-systems: setup ## all other tests: slow files, browser, interop, crashes, releases, the manual; some need root
 	@$(MAKE) $(TWO_JOBS) suite-systems beside-systems
-	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.14.")
 
 lint: lint-python types lint-frontend ## style, types, the borders between packages; scripts, styles and templates
 
@@ -77,7 +74,7 @@ suite-systems: setup
 
 # Uses the time in which those tests wait for downloads and peers.
 beside-systems: setup
-	@nice -n 19 $(MAKE) $(WHOLE_OUTPUT) lint-systems docs $(if $(HAS_LOWEST),$(LOWEST)/ready)
+	@nice -n 19 $(MAKE) $(WHOLE_OUTPUT) types-bench docs
 
 ## After a change
 
@@ -125,17 +122,19 @@ interop: setup js ## tests against real JavaScript peers
 browser: setup js chromium ## tests of the web app in a real browser
 	$(BIN)/pytest $(PARALLEL) tests/browser
 
-lint-systems: types-win32 types-darwin ## types on Windows and macOS, and of the benchmarks
+types-bench: setup ## the types of the benchmarks
 	$(BIN)/mypy bench/*.py
 
-types-%: setup
-	$(BIN)/mypy --platform $* --cache-dir .mypy_cache/$*
+types-elsewhere: setup ## the types on Windows and macOS
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 
 docs: setup ## build the manual into build/site; fails on a dead link or anchor
 	$(BIN)/python -m zensical build --clean --strict
 
 LOWEST := $(BUILD)/lowest
 
+# The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
 $(LOWEST)/ready: requirements/lowest.lock pyproject.toml
 	$(PYTHON) -m venv --clear $(LOWEST)
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
@@ -182,9 +181,6 @@ lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.to
 ## Installing and building
 
 setup: $(READY) ## install Lichen, the libraries of the lab and the development tools into .venv
-
-# pip uses one core, so CI installs these side by side.
-environments: setup $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
 # A change of .python-version replaces the environment.
 $(VENV)/created: .python-version

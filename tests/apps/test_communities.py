@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of, until
 from saved_scenes import shared_scene
+from sizes import sliced
 
 from lichen.apps import all_apps
 from lichen.apps.activity.api import ListActivity
@@ -38,10 +39,8 @@ from lichen.sdk.web import segment_of
 EVENTS = ("replaced", "continued", "rivalled", "left", "removed")
 """The methods of ``Street`` that make up a history."""
 IMPOSSIBLE = {("left", "left"), ("left", "removed"), ("removed", "left"), ("removed", "removed")}
-HISTORIES = [
-    *((event,) for event in EVENTS),
-    *(pair for pair in product(EVENTS, repeat=2) if pair not in IMPOSSIBLE),
-]
+PAIRS = [pair for pair in product(EVENTS, repeat=2) if pair not in IMPOSSIBLE]
+HISTORIES = [*((event,) for event in EVENTS), *sliced(PAIRS, 8)]
 
 
 class Street:

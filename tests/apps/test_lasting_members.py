@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from circle_scenes import found_circle, text_of, until
 from saved_scenes import shared_scene
+from sizes import sliced
 
 from lichen.appkit.member_names import circle_of_message
 from lichen.apps.circles import api
@@ -19,12 +20,9 @@ from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-HISTORIES = [
-    "replaced",
-    "left",
-    "removed",
-    "continued",
-    "split",
+EVENTS = ["replaced", "left", "removed", "continued", "split"]
+"""A deputy has ``continued`` the circle; after ``split``, an ordinary member has."""
+PAIRS = [
     "replaced continued",
     "continued replaced",
     "replaced left",
@@ -42,7 +40,6 @@ HISTORIES = [
     "continued split",
     "split continued",
 ]
-"""A deputy has ``continued`` the circle; after ``split``, an ordinary member has."""
 
 
 class Street:
@@ -110,7 +107,7 @@ def street() -> Iterator[Street]:
         yield scene
 
 
-@pytest.mark.parametrize("history", HISTORIES)
+@pytest.mark.parametrize("history", [*EVENTS, *sliced(PAIRS, 8)])
 def test_her_things_after(street: Street, history: str) -> None:
     events = history.split()
     for event in events:

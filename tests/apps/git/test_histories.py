@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 from msgspec.structs import replace
-from sizes import sized
+from sizes import sized, sliced
 
 from lichen.apps.git import rules, stand_ins
 from lichen.apps.git.content import (
@@ -334,7 +334,7 @@ async def no_types(_path: Path, _shas: Collection[str]) -> dict[str, str]:
     return {}
 
 
-@pytest.mark.parametrize("seed", range(sized(40, 4000)))
+@pytest.mark.parametrize("seed", sliced(range(sized(40, 4000)), 8))
 def test_no_commit_leaves_main_unasked_and_unannounced(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

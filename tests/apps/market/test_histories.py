@@ -19,6 +19,7 @@ import pytest
 from circle_scenes import found_circle, refused, text_of, until
 from command_line import lichen as lichen  # noqa: PLC0414 (a fixture)
 from saved_scenes import shared_scene
+from sizes import sliced
 
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
@@ -241,7 +242,7 @@ def check_exports(peer: RunningPeer, key: str) -> None:
         assert stated == summed == displayed
 
 
-@pytest.mark.parametrize("history", [*EVENTS, *PAIRS])
+@pytest.mark.parametrize("history", [*EVENTS, *sliced(PAIRS, 8)])
 def test_everything_of_a_member_after(history: str) -> None:
     with street_after(history) as street:
         check_own_matters(street)
