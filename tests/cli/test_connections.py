@@ -55,6 +55,7 @@ def test_nobody_nearby_is_reported_with_the_next_step(
     ("word", "mode", "words"),
     [
         ("on", "announce", "can see you"),
+        ("circles", "circles", "only the members"),
         ("quiet", "listen", "cannot see you"),
         ("off", "off", "discovery is off"),
     ],

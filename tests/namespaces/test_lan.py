@@ -69,7 +69,7 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
     with network(3) as (here, there, elsewhere), overhear(elsewhere) as overheard:
         anna = make_lichen("anna", within=here.within, serving=())
         bert = make_lichen("bert", within=there.within, serving=("--lan",))
-        assert anna.call("lichen.lan")["mode"] == "listen"
+        assert anna.call("lichen.lan")["mode"] == "circles"
 
         wait_until(lambda: bert.feed in staged(anna))
         hear_twice(anna, bert)
@@ -82,7 +82,6 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
             "is_chosen": True,
             "is_open": True,
             "problems": [],
-            "choice": "announce",
         }
         wait_until(lambda: anna.feed in staged(bert))
         seen = staged(bert)[anna.feed]

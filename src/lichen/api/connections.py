@@ -109,8 +109,7 @@ async def set_lan(service: Service, request: api.SetLan) -> api.LanState:
 
 def lan_state(service: Service) -> api.LanState:
     """Return the state of local discovery."""
-    status = service.lan
-    return api.LanState(mode=status.mode, **asdict(status))
+    return api.LanState(**asdict(service.lan))
 
 
 async def choose_proxy(service: Service, request: api.SetProxy) -> api.ProxyState:

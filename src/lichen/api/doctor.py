@@ -352,7 +352,7 @@ def _lan(service: Service) -> Iterator[Finding]:
         remedy = N_("Fix that, or turn local discovery off: lichen lan off")
         yield Finding("lan", "warn", problem, remedy)
     if not status.problems and service.home.server_kind != "pub":
-        yield Finding("lan", "ok", _LAN_WORDS[status.choice])
+        yield Finding("lan", "ok", _LAN_WORDS[status.mode])
 
 
 _LAN_WORDS = {

@@ -175,7 +175,7 @@ def test_the_offer_to_be_found_does_not_call_a_phone_this_computer(
 ) -> None:
     async def scene(site: Any) -> None:
         service = site.service
-        monkeypatch.setattr(type(service.lan), "choice", "listen")
+        monkeypatch.setattr(type(service.lan), "mode", "listen")
         monkeypatch.setattr(type(service.circle_feeds), "computers", lambda _feeds: {site.own})
         phone = await phones.paired(site)
         async with phone.client() as client:

@@ -110,7 +110,7 @@ def test_a_new_identity_beeps_only_while_it_has_a_fellow_and_may_send(
 
             await set_proxy(service.context, "127.0.0.1:1")
             assert await is_silent(wifi, service, until)
-            assert service.lan.choice == lan.LISTEN
+            assert service.lan.mode == lan.LISTEN
             await set_proxy(service.context, "off")
             await until(wifi.hear)
 
@@ -163,7 +163,7 @@ def test_an_answer_reaches_the_core_unless_the_network_has_changed_since(
 def choice_in(open_peer: Any, name: str, **settings: Any) -> tuple[str, bool]:
     async def read() -> tuple[str, bool]:
         async with open_peer(name, listens=False, **settings) as service:
-            return service.lan.choice, service.lan.is_chosen
+            return service.lan.mode, service.lan.is_chosen
 
     return asyncio.run(read())
 
@@ -177,9 +177,8 @@ def test_a_new_identity_keeps_its_default_and_all_released_values(
         return ended.stdout.strip()
 
     assert choice_in(open_peer, "new") == choice_in(open_peer, "new") == (lan.CIRCLES, False)
-    assert '"mode":"listen","is_chosen":false' in run("lan", "--json")
-    assert '"choice":"circles"' in run("lan", "--json")
-    assert '"value":"quiet","origin":"default"' in run("config", "get", "lan", "--json")
+    assert '"mode":"circles","is_chosen":false' in run("lan", "--json")
+    assert '"value":"circles","origin":"default"' in run("config", "get", "lan", "--json")
     assert run("config", "get", "lan") == "circles"
     run("lan", "quiet")
     assert choice_in(open_peer, "new") == (lan.LISTEN, True)
@@ -214,7 +213,7 @@ def test_an_imported_identity_is_silent_but_a_move_keeps_the_default(
 ) -> None:
     async def replace() -> None:
         async with open_peer("home") as service:
-            assert service.lan.choice == lan.CIRCLES
+            assert service.lan.mode == lan.CIRCLES
             await hand_over(service, generate_identity(b"m" * 32), is_new=is_move)
 
     asyncio.run(replace())
@@ -252,6 +251,6 @@ def test_home_asks_an_older_identity_once_it_has_a_private_circle(
         moved = await site.post("/network/lan", {"lan": answer, "back": "/"})
         assert moved.headers["location"] == "/"
         assert question not in (await site.get("/")).text
-        assert (await site.call("lichen.lan"))["choice"] == choice
+        assert (await site.call("lichen.lan"))["mode"] == choice
 
     visit(scene)

@@ -16,7 +16,7 @@ from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.net import lan
-from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan
+from lichen.node.net.lan import ANNOUNCE, CIRCLES, LISTEN, OFF, Lan
 from lichen.node.net.own_addresses import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.net.udp import Throttle
@@ -183,7 +183,6 @@ def test_a_peer_is_announced_only_with_consent(
                 "is_chosen": True,
                 "is_open": True,
                 "problems": [],
-                "choice": "announce",
             }
             heard = await until(lambda: hear(signed))
             own = parse_signed(heard, network_key_default())
@@ -238,7 +237,7 @@ def test_what_cannot_be_announced_is_reported(
 def test_what_was_chosen_is_remembered(open_peer: Any) -> None:
     async def run() -> None:
         async with open_peer(listens=False) as service:
-            assert (service.lan.mode, service.lan.is_chosen) == (LISTEN, False)
+            assert (service.lan.mode, service.lan.is_chosen) == (CIRCLES, False)
         async with open_peer(listens=False, lan=ANNOUNCE):
             pass
         async with open_peer() as service:

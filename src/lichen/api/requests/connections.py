@@ -214,18 +214,16 @@ class SetHops(SettingRequest[int]):
             raise ApiError("usage", N_("{name} must be a whole number.", name="hops")) from error
 
 
-class LanState(Struct, frozen=True, omit_defaults=True):
+class LanState(Struct, frozen=True):
     """The state of discovery on the local network."""
 
     mode: str
-    """``announce``, ``listen`` or ``off``. The choice ``circles`` is reported as ``listen``."""
+    """``announce``, ``circles``, ``listen`` or ``off``. With a proxy, one of the last two."""
     is_chosen: bool
     """The user made the choice."""
     is_open: bool
     """At least one of the two ports for announcements is open."""
     problems: tuple[str, ...]
-    choice: str = ""
-    """Like ``mode``, but ``circles`` if only the owner's private circles can find the peer."""
 
 
 class SetLan(SettingRequest[LanState]):

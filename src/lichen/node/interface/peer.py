@@ -92,6 +92,7 @@ class Status(msgspec.Struct, frozen=True):
     addresses: tuple[str, ...]
     """The addresses at which other peers can reach this one."""
     lan_mode: str
+    """Discovery on the local network: ``announce``, ``circles``, ``listen`` or ``off``."""
     nearby: tuple[tuple[FeedId, str], ...]
     """Peers that were seen on the local network and are not connected, with their addresses."""
     has_proxy: bool = False

@@ -51,7 +51,7 @@ CHOICES = (ANNOUNCE, CIRCLES, LISTEN, OFF)
 class LanStatus(msgspec.Struct, frozen=True):
     """The state of discovery on the local network."""
 
-    choice: str
+    mode: str
     """The one of ``CHOICES`` that is in force."""
     is_chosen: bool
     """Whether the user made the choice, as opposed to a default."""
@@ -61,17 +61,9 @@ class LanStatus(msgspec.Struct, frozen=True):
     """Descriptions of what does not work."""
 
     @property
-    def mode(self) -> str:
-        """The choice for programs that know only ``ANNOUNCE``, ``LISTEN`` and ``OFF``.
-
-        Those were released before beeps existed.
-        """
-        return LISTEN if self.choice == CIRCLES else self.choice
-
-    @property
     def allows_beeps(self) -> bool:
         """Whether the computers of the owner's private circles can find this one."""
-        return self.choice in (ANNOUNCE, CIRCLES)
+        return self.mode in (ANNOUNCE, CIRCLES)
 
 
 class Lan:
@@ -239,7 +231,7 @@ def status_of(context: Context, lan: Lan | None) -> LanStatus:
     """
     choice = saved_choice(context)
     return LanStatus(
-        choice=LISTEN if choice != OFF and context.route.proxy is not None else choice,
+        mode=LISTEN if choice != OFF and context.route.proxy is not None else choice,
         is_chosen=LAN.is_saved(context.store.local),
         is_open=lan is not None and lan.is_open,
         problems=lan.problems if lan is not None else (),

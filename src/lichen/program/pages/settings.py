@@ -114,7 +114,6 @@ async def _privacy_data(
     problem = await find_problem(proxy) if tests_proxy and proxy is not None else None
     return {
         "lan": service.lan.mode,
-        "lan_choice": service.lan.choice,
         "strangers": "on" if service.candidates.discloses_to_strangers else "off",
         "uses_pubs": service.candidates.uses_pubs,
         "proxy": service.route.proxy_address,

@@ -192,7 +192,7 @@ class OpenInvitations(Part):
         if self._context.route.proxy is not None:
             message = N_("While a proxy is set, Lichen does not join through the local network.")
             raise ApiError("refused", message, N_("Check the proxy: lichen proxy"))
-        if self._service.lan.choice == OFF:
+        if self._service.lan.mode == OFF:
             message = N_("The local network is turned off.")
             raise ApiError(
                 "refused", message, N_("Turn it on in Settings, or with: lichen lan circles")

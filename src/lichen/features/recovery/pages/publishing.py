@@ -81,8 +81,8 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
     status = visit.peer.status()
     people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
     offered = dict(status.nearby) | returned.pubs
-    # In the mode "listen", the peer hears others on the local network, but stays silent.
-    is_hidden = status.lan_mode == "listen" and not status.has_proxy
+    # In these modes the peer hears others on the local network, but does not announce itself.
+    is_hidden = status.lan_mode in ("circles", "listen") and not status.has_proxy
     has_computers = bool(visit.service.circle_feeds.computers())
     unheard = returned.unheard if returned.is_guarded else None
     missing = [f for f in unheard.computers if f not in unheard.once_hosted] if unheard else []

@@ -17,7 +17,7 @@ from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext
 
-_CHOICE_WORDS = {
+_MODE_WORDS = {
     "announce": _("You can see peers on the local network, and they can see you."),
     "circles": _("On the local network, only the members of your private circles recognise you."),
     "listen": _(
@@ -163,8 +163,7 @@ async def lan_command(session: Session, mode: str | None) -> None:
     async with session.client() as client:
         answer = await api.SetLan(None if mode is None else LAN_MODES[mode]).call(client)
     session.reconfigure("lan", mode)
-    # A running peer of an earlier version reports only the mode.
-    session.out.value(answer, str(_CHOICE_WORDS.get(answer.choice or answer.mode, "")))
+    session.out.value(answer, str(_MODE_WORDS.get(answer.mode, "")))
     if not client.is_live:
         session.out.info(_("No peer is running here; this takes effect at the next start."))
     warn_of_lan(session.out, answer)

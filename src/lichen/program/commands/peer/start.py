@@ -282,7 +282,6 @@ async def _introduce(out: Output, service: "Service", *, is_brief: bool) -> None
             "directory": str(service.home.directory),
             "isNewIdentity": service.is_new_identity,
             "lan": service.lan.mode,
-            "lanChoice": service.lan.choice,
             "proxy": service.route.proxy_address,
             "ssbFolder": service.settings.ssb_folder,
             "paused": to_json(pause),

@@ -209,16 +209,7 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
 
 
 def _record(name: str, value: Plain, kind: str, source: str) -> JsonValue:
-    record: dict[str, JsonValue] = {
-        "name": name,
-        "value": value,
-        "origin": kind,
-        "source": source or None,
-    }
-    if name == "lan":
-        # Scripts know only on, quiet and off as values, so "circles" has a member of its own.
-        record |= {"value": "quiet" if value == "circles" else value, "choice": value}
-    return record
+    return {"name": name, "value": value, "origin": kind, "source": source or None}
 
 
 def _text(value: Plain) -> str:
