@@ -1,9 +1,6 @@
 """The config file of a data folder: TOML, with one line for each setting.
 
 A change touches only its own line, so comments are preserved. The file is replaced atomically.
-
-Lichen 0.5.0 refuses to run with ``lan = "circles"``, and its owner must be able to go back to it.
-So that value is read, but never written: the line is removed, and the peer saves the choice.
 """
 
 import json
@@ -29,8 +26,6 @@ from lichen.words import phrase_of
 CONFIG_FILE = "config.toml"
 BY_NAME = {setting.name: setting for setting in settings.START if setting.name != "home"}
 """The settings that a file can hold. ``home`` is excluded, since it selects the file."""
-UNWRITTEN = ("lan", "circles")
-"""The name and value that ``change_config`` does not write. Its caller has the peer save them."""
 
 _match_line = re.compile(
     r"""(?P<head>\s*["']?(?P<key>[\w-]+)["']?\s*=\s*)"""
@@ -85,7 +80,7 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
     try:
         saved = {name_of(key): value for key, value in _parse(path, _read(path)).items()}
         changes = {
-            name: None if (name, value) == UNWRITTEN else value
+            name: value
             for name, value in changes.items()
             if repr(value) != repr(saved.get(name)) and (adds or name in saved)
         }

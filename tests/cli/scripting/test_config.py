@@ -67,13 +67,13 @@ def test_circles_replaces_the_line_in_the_file(lichen: Lichen, home: Path, comma
     lichen("whoami")
     file = write(home, b'port = 8010\nlan = "off"')
     lichen(*command.split())
-    assert file.read_text("utf-8") == "port = 8010\n"
-    assert lichen("config", "get", "lan", "--origin").out.startswith("circles\tsaved")
+    assert file.read_text("utf-8") == 'port = 8010\nlan = "circles"\n'
+    assert told(lichen, "lan") == ("circles", "file")
 
 
 @pytest.mark.parametrize("has_identity", [False, True])
 @pytest.mark.parametrize("is_for_service", [False, True])
-def test_circles_holds_before_the_first_start_without_a_line(
+def test_circles_holds_before_the_first_start(
     lichen: Lichen, home: Path, has_identity: bool, is_for_service: bool
 ) -> None:
     file = write(home, b'lan = "off"')
@@ -84,7 +84,7 @@ def test_circles_holds_before_the_first_start_without_a_line(
         save_given(Session(Output(is_json=False), {"home": str(home), "lan": "circles"}))
     else:
         lichen("config", "set", "lan", "circles")
-    assert file.read_text("utf-8") == ""
+    assert file.read_text("utf-8") == 'lan = "circles"\n'
     assert lichen("config", "get", "lan").out == "circles\n"
     assert (home / "secret").exists() == has_identity
 

@@ -24,21 +24,12 @@ REASON_LINES_MAX = 20
 
 def save_given(session: Session) -> None:
     """Write a command's flags and variables to the config file. Raises ApiError."""
-    from lichen.cli.config import UNWRITTEN, change_config  # noqa: PLC0415 (not for --help)
+    from lichen.cli.config import change_config  # noqa: PLC0415 (not for --help)
 
     values = {
         name: settings.plain(value) for name, value in session.given().items() if name != "home"
     }
     change_config(session.home.directory, values)
-    if UNWRITTEN in values.items():
-        asyncio.run(save_lan_circles(session))
-
-
-async def save_lan_circles(session: Session) -> None:
-    """Save the choice ``circles``, which is not written to the config file. Raises ApiError."""
-    # It is the default of a new identity, and creating one now would prevent a restore.
-    if session.home.secret.exists():
-        await session.call("lichen.lan", "circles")
 
 
 async def start_peer(session: Session) -> None:

@@ -8,7 +8,7 @@ from lichen.api.requests.connections import SaveSetting
 from lichen.api.saved_settings import SAVED, default_lan, read_saved
 from lichen.cli import settings
 from lichen.cli.command import command, command_group, usage_error
-from lichen.cli.config import BY_NAME, UNWRITTEN, change_config, config_path, name_of, unknown_words
+from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
 from lichen.cli.session import Session, connect
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
@@ -166,11 +166,6 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
             saved = LAN_MODES.get(str(value)) if name == "lan" else value
             await SaveSetting(name, saved).call(client)
         session.out.info(_("Saved."))
-    elif (name, value) == UNWRITTEN:
-        from lichen.program.commands.peer.detached import save_lan_circles  # noqa: PLC0415 (rare)
-
-        await save_lan_circles(session)
-        session.out.info(_("No peer is running here; this takes effect at the next start."))
     else:
         template = _("Saved in {path}. This takes effect at the next start.")
         session.out.info(template.format(path=config_path(directory)))
