@@ -23,7 +23,7 @@ from lichen.store.views.queries import Behind
         (connections.SaveSetting("hops"), ["hops"]),
         (messages.PublishMany([]), [[]]),
         (blobs.PinBlob("&a", is_pinned=False), [{"id": "&a", "isPinned": False}]),
-        (streams.TypeStream("post", limit=0), [{"type": "post", "limit": 0}]),
+        (streams.LogStream(type="post", limit=0), [{"type": "post", "limit": 0}]),
     ],
 )
 def test_a_request_is_sent_in_its_released_form(sent: Any, args: Any) -> None:
@@ -37,7 +37,6 @@ def test_a_request_is_sent_in_its_released_form(sent: Any, args: Any) -> None:
         ([{"live": 1, "old": None, "gt": None}], streams.LogStream(live=True, old=False)),
         ([{"private": 1}], streams.LogStream(private=False)),
         ([{}, {"private": True}], streams.LogStream(private=False)),
-        (["@a", 3, True], streams.HistoryStream("@a", seq=3, live=True)),
         ([{"path": "a", "private": "yes"}], blobs.AttachFile("a", private=True)),
         ([{"id": "&a", "isPinned": None}], blobs.PinBlob("&a", is_pinned=True)),
         ([{"ready": "yes"}], health.GetHealth(ready=True)),

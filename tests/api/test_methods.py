@@ -121,8 +121,14 @@ def test_what_is_published_can_be_read_in_every_way(both: Any) -> None:
             assert await collect(calls.source("createUserStream", {"id": own})) == [first, second]
             (vote,) = await collect(calls.source("messagesByType", "vote"))
             assert vote == second
-            (link,) = await collect(calls.source("lichen.links", {"dest": first["key"]}))
-            assert (link["key"], link["rel"], link["source"]) == (second["key"], "vote.link", own)
+            (link,) = await collect(calls.source("links", {"dest": first["key"]}))
+            assert (link["key"], link["rel"], link["source"]) == (second["key"], "vote", own)
+            votes = {"type": "vote", "author": own}
+            assert await collect(calls.source("lichen.createLogStream", votes)) == [second]
+            # ssb-server knows neither these options, nor paths to links.
+            assert await collect(calls.source("createLogStream", votes)) == [first, second]
+            by_path = {"dest": first["key"], "rel": "vote.link"}
+            assert await collect(calls.source("links", by_path)) == []
             values = calls.source("createHistoryStream", {"id": own, "seq": 2, "keys": False})
             assert await collect(values) == [second["value"]]
 
@@ -138,17 +144,17 @@ def test_bounds_and_directions_of_streams(both: Any) -> None:
 
             async def texts(name: str, **options: Any) -> list[str]:
                 options = {"keys": False, "id": own, **options}
-                messages = await collect(calls.source(f"lichen.{name}", options))
+                messages = await collect(calls.source(name, options))
                 return [int(value["content"]["text"]) for value in messages]
 
             everything = list(range(250))
-            for name in ("createLogStream", "createUserStream", "createHistoryStream"):
+            for name in ("lichen.createLogStream", "createUserStream"):
                 assert await texts(name) == everything
                 assert await texts(name, reverse=True) == everything[::-1]
                 assert await texts(name, limit=3) == [0, 1, 2]
                 assert await texts(name, limit=3, reverse=True) == [249, 248, 247]
                 assert await texts(name, limit=0) == []
-                assert await texts(name, old=False) == []
+            assert await texts("lichen.createLogStream", old=False) == []
             assert await texts("createUserStream", gt=10, lt=13) == [10, 11]
             assert await texts("createUserStream", gte=10, lte=13) == [9, 10, 11, 12]
             assert await texts("createUserStream", gte=10, lt=13, reverse=True) == [11, 10, 9]

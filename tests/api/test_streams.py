@@ -34,14 +34,14 @@ def sequences(items: list[Any]) -> list[int]:
     return [item["value"]["sequence"] for item in items]
 
 
-@pytest.mark.parametrize("name", ["createLogStream", "createHistoryStream", "createUserStream"])
+@pytest.mark.parametrize("name", ["lichen.createLogStream", "createHistoryStream"])
 def test_live_stream_goes_on_where_the_old_part_ends(
     name: str, open_peer: OpenPeer, open_calls: OpenCalls
 ) -> None:
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish(posts(1, 150))
-            stream = calls.source(f"lichen.{name}", {"id": peer.keyring.id, "live": True})
+            stream = calls.source(name, {"id": peer.keyring.id, "live": True})
             assert sequences(await take(stream, 150)) == list(range(1, 151))
             for first in (151, 152, 153):
                 await peer.publish(posts(first, first))
@@ -86,8 +86,12 @@ def test_nothing_is_lost_or_doubled_between_old_and_live(
         async with open_peer() as peer, open_calls() as calls:
             streams = [
                 calls.source(name, {"id": peer.keyring.id, "live": True, "sync": False, **more})
-                for name in ("createLogStream", "createHistoryStream")
-                for more in ({}, {"author": peer.keyring.id}, {"type": "post"})
+                for name, more in (
+                    ("createLogStream", {}),
+                    ("createHistoryStream", {}),
+                    ("lichen.createLogStream", {"author": peer.keyring.id}),
+                    ("lichen.createLogStream", {"type": "post"}),
+                )
             ]
             readers = [asyncio.create_task(take(stream, 400)) for stream in streams]
             for first in range(1, 401, 8):
@@ -105,17 +109,13 @@ def test_live_without_old_and_with_a_limit(open_peer: OpenPeer, open_calls: Open
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish(posts(1, 10))
-            options = {"id": peer.keyring.id, "live": True, "old": False, "limit": 2}
-            streams = [
-                calls.source(f"lichen.{name}", options)
-                for name in ("createLogStream", "createHistoryStream")
-            ]
-            readers = [asyncio.create_task(anext(stream)) for stream in streams]
+            options = {"live": True, "old": False, "limit": 2}
+            stream = calls.source("lichen.createLogStream", options)
+            reader = asyncio.create_task(anext(stream))
             await calls.call("whoami")
             await peer.publish(posts(11, 13))
-            assert sequences([await reader for reader in readers]) == [11, 11]
-            for stream in streams:
-                assert sequences([item async for item in stream]) == [12]
+            assert sequences([await reader]) == [11]
+            assert sequences([item async for item in stream]) == [12]
 
     asyncio.run(run())
 
@@ -261,9 +261,13 @@ def test_program_that_asks_without_end_and_never_reads_is_cut_off(
 def test_arguments_that_are_no_list_are_refused(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
     async def run() -> None:
         async with open_peer(), open_calls() as calls:
-            for options in ({"limit": "many"}, {"limit": True}, {"gt": "x"}, {"type": 7}):
+            wrong = [{"limit": "many"}, {"limit": True}, {"gt": "x"}]
+            for name, options in [
+                *(("createLogStream", options) for options in wrong),
+                *(("lichen.createLogStream", options) for options in [*wrong, {"type": 7}]),
+            ]:
                 with pytest.raises(ApiError, match="must be a") as refused:
-                    await anext(calls.source("createLogStream", options))
+                    await anext(calls.source(name, options))
                 assert refused.value.slug == "usage"
 
     asyncio.run(run())

@@ -1,4 +1,4 @@
-"""Lichen's variants of the message streams, under ``lichen.``. They send no sync marker.
+"""``lichen.createLogStream``, which can select by type and author, and sends no sync marker.
 
 Stored messages are passed on as bytes, without being decoded. Private ones are decrypted in a
 thread.
@@ -9,16 +9,15 @@ import math
 from collections.abc import AsyncIterator, Callable
 from functools import partial
 
-import msgspec
 from msgspec.structs import replace
 
-from lichen.api.call import OwnCall, own_methods
+from lichen.api.call import OwnCall
 from lichen.api.requests import streams as api
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import Encoded, Method, source
+from lichen.node.interface.app import Encoded, source
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
 from lichen.node.runtime import limits
@@ -52,14 +51,8 @@ def create_log_stream(service: Service, request: api.LogStream) -> Messages:
     return _stream(service, request, fetch, is_folded=False)
 
 
-def messages_by_type(service: Service, request: api.TypeStream) -> Messages:
-    """Stream the messages of one content type."""
-    of_type = partial(service.store.views.by_type, request.type)
-    return _stream(service, request, of_type, is_folded=True)
-
-
 async def _stream(
-    service: Service, request: api.BoundedStream, fetch: Fetch, *, is_folded: bool
+    service: Service, request: api.LogStream, fetch: Fetch, *, is_folded: bool
 ) -> Messages:
     """Yield the stored messages in pages, then new ones as they arrive."""
     await service.context.follow_clock()
@@ -89,12 +82,12 @@ async def _stream(
             return
 
 
-async def _from_index[Found](
+async def _from_index(
     service: Service,
-    request: api.MessageStream | api.LinkStream,
+    request: api.LogStream,
     page: LogPage,
-    read: Callable[[], Found],
-) -> Found:
+    read: Callable[[], list[Stored]],
+) -> list[Stored]:
     """Return the result of ``read`` once the views have indexed enough of the log.
 
     A newest-first request with a limit waits only for the newest messages. Any other waits for the
@@ -114,18 +107,18 @@ async def _from_index[Found](
 
 
 def _read(
-    service: Service, request: api.MessageStream, fetch: Callable[[], list[Stored]]
+    service: Service, request: api.LogStream, fetch: Callable[[], list[Stored]]
 ) -> list[Stored]:
     keyring = service.keyring
     return [open_stored(keyring, stored) for stored in fetch()] if request.private else fetch()
 
 
-async def _run[Found](read: Callable[[], Found], *, is_quick: bool) -> Found:
+async def _run(read: Callable[[], list[Stored]], *, is_quick: bool) -> list[Stored]:
     """Read in a thread, or directly if only the messages that were just written are wanted."""
     return read() if is_quick else await asyncio.to_thread(read)
 
 
-def _bounds(log: Log, request: api.BoundedStream) -> LogPage:
+def _bounds(log: Log, request: api.LogStream) -> LogPage:
     """Return the part of the log that was received within the bounds."""
     after = 0
     before = EVERYTHING
@@ -140,105 +133,19 @@ def _bounds(log: Log, request: api.BoundedStream) -> LogPage:
     return LogPage(after=after, before=before)
 
 
-def create_user_stream(service: Service, request: api.UserStream) -> Messages:
-    """Stream one feed between two sequences. Raises ApiError."""
-    first = 1
-    last = EVERYTHING
-    if request.gt is not None:
-        first = math.floor(_finite(request.gt)) + 1
-    elif request.gte is not None:
-        first = math.ceil(_finite(request.gte))
-    if request.lt is not None:
-        last = math.ceil(_finite(request.lt)) - 1
-    elif request.lte is not None:
-        last = math.floor(_finite(request.lte))
-    return _stream_feed(service, request, max(1, first), last)
-
-
-def create_history_stream(service: Service, request: api.HistoryStream) -> Messages:
-    """Stream one feed from a sequence on. Raises ApiError."""
-    first = math.ceil(_finite(request.sequence or request.seq or 1))
-    return _stream_feed(service, request, max(1, first), EVERYTHING)
-
-
-async def _stream_feed(
-    service: Service, request: api.UserStream | api.HistoryStream, first: int, last: int
-) -> Messages:
-    feed = parse_feed_id(request.id)
-    log = service.store.log
-    left = _limit(request)
-    if not request.old:
-        first = max(first, log.received(feed) + 1)
-    is_reverse = request.reverse and not request.live
-    last = min(last, log.received(feed)) if not request.live else last
-    is_caught_up = False
-    while left:
-        growth = service.hub.growth()
-        count = min(left, limits.LOCAL_STREAM_ITEMS)
-        start = max(first, last - count + 1) if is_reverse else first
-        end = min(last, start + count - 1)
-        read = partial(_read, service, request, partial(log.run, feed, start, end, EVERYTHING))
-        messages = await _run(read, is_quick=is_caught_up and not request.private)
-        is_caught_up = len(messages) < limits.SHORT_RUN if is_caught_up else not messages
-        for stored in reversed(messages) if is_reverse else messages:
-            yield _encode(request, log, stored)
-        left -= len(messages)
-        if is_reverse:
-            last = start - 1
-        else:
-            first += len(messages)
-        if first > last or not (messages or request.live):
-            return
-        if not messages:
-            await growth.wait()
-
-
-async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.LinkRow]:
-    """Stream the links to an id. Raises ApiError."""
-    target = request.dest
-    author = request.source
-    rel = request.rel
-    if len(target) == 1:  # a sigil, with which ssb-db selects all ids of a kind
-        raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
-    store = service.store
-    page = LogPage(newest_first=request.reverse)
-    left = _limit(request)
-    while left and (
-        page_links := await _from_index(
-            service, request, page, partial(store.views.links_to, target, page)
-        )
-    ):
-        for link in page_links:
-            stored = link.source
-            if (author not in {None, "@", stored.author}) or rel not in {None, link.rel}:
-                continue
-            if left == 0:
-                return
-            left -= 1
-            yield api.LinkRow(
-                source=stored.author,
-                rel=link.rel,
-                dest=target,
-                key=stored.key,
-                value=msgspec.json.decode(stored.data) if request.values else msgspec.UNSET,
-                audited=msgspec.UNSET if store.log.is_checked(stored) else False,
-            )
-        page = _next_page(page, page_links[-1].source)
-
-
 def _next_page(page: LogPage, last: Stored) -> LogPage:
     if page.newest_first:
         return replace(page, before=last.received_no)
     return replace(page, after=last.received_no)
 
 
-def _encode(request: api.MessageStream, log: Log, stored: Stored) -> Encoded | str:
+def _encode(request: api.LogStream, log: Log, stored: Stored) -> Encoded | str:
     if not request.values:
         return stored.key
     return Encoded(encode_for_program(log, stored) if request.keys else stored.data)
 
 
-def _limit(request: api.MessageStream | api.LinkStream) -> int:
+def _limit(request: api.LogStream) -> int:
     return EVERYTHING if request.limit is None or request.limit < 0 else request.limit
 
 
@@ -254,21 +161,11 @@ def parse_feed_id(value: JsonValue) -> FeedId:
     return value
 
 
-def _unconverted[AnyStream: api.MessageStream](
-    kind: type[AnyStream], handler: Callable[[Service, AnyStream], Messages]
-) -> dict[str, Method]:
-    """Return a method as ``own_methods`` does, but without its cost for each item."""
-
-    def start(call: OwnCall) -> Messages:
-        return handler(call.service, kind.parse(call.args))
-
-    return {kind.METHOD: replace(source(start, reads=kind.READS), request=kind)}
+def _start(call: OwnCall) -> Messages:
+    return create_log_stream(call.service, api.LogStream.parse(call.args))
 
 
+# Not made by ``own_methods``, whose conversion has a cost for each item.
 METHODS = {
-    **_unconverted(api.LogStream, create_log_stream),
-    **_unconverted(api.UserStream, create_user_stream),
-    **_unconverted(api.HistoryStream, create_history_stream),
-    **_unconverted(api.TypeStream, messages_by_type),
-    **own_methods(links),
+    api.LogStream.METHOD: replace(source(_start, reads=api.LogStream.READS), request=api.LogStream)
 }

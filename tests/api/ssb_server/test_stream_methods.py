@@ -80,7 +80,7 @@ def test_stream_misses_nothing_when_views_are_emptied(
 ) -> None:
     monkeypatch.setattr("lichen.node.runtime.limits.LOCAL_STREAM_ITEMS", 16)
     options: Any = {"type": "post", "dest": ROOT, "query": {"value": {"content": {"type": "post"}}}}
-    indexed = (*STREAMS[2:], "query.read", "private.read", "lichen.links", "lichen.messagesByType")
+    indexed = (*STREAMS[2:], "query.read", "private.read", "lichen.createLogStream")
 
     async def run() -> None:
         async with open_peer(listens=False) as peer:

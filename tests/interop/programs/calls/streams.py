@@ -10,7 +10,6 @@ from same_log import (
     FRIEND,
     LATE,
     ME,
-    NESTED,
     REPLY,
     ROOT,
     UNKNOWN_BLOB,
@@ -109,13 +108,7 @@ CALLS = [
     Call("links", {"rel": "issues", "live": True}, take=1),
     Call("links", {"dest": "%40nobody"}, error=WORDS),
     Call("links", error=WORDS),
-    Call(
-        "links",
-        {"dest": ROOT, "rel": "a.b.link", "values": False},
-        ours=lambda items: [item["key"] for item in items] == [NESTED],
-        why="With a whole `dest`, Lichen reads a `rel` with a dot, such as `vote.link`, as a path"
-        " and answers as `lichen.links`. ssb-server finds nothing. Programs for Lichen 0.1 use it.",
-    ),
+    Call("links", {"dest": ROOT, "rel": "a.b.link", "values": False}),
     Call(
         "links",
         {"dest": ROOT, "rel": "root", "values": True, "meta": False},
@@ -123,13 +116,7 @@ CALLS = [
         why="ssb-server decrypts values with `meta: false` and ignores `private`. Lichen decrypts"
         " them only with `private: true`, so that no program shows private text by accident.",
     ),
-    Call(
-        "createLogStream",
-        {"type": "vote"},
-        ours=lambda items: {value["content"]["type"] for value in values(items)} == {"vote"},
-        why="ssb-server ignores `type` and `author`. With one of them, Lichen answers as"
-        " `lichen.createLogStream`. Programs for Lichen 0.1 use them.",
-    ),
+    Call("createLogStream", {"type": "vote", "author": FRIEND}),
     Call(
         "messagesByType",
         {"type": "streamed", "live": True, "limit": 0},

@@ -7,9 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 
 import orjson
 
-from lichen.api import streams as own
 from lichen.api.call import OwnCall
-from lichen.api.requests.streams import LinkStream
 from lichen.api.ssb_server.private import visible_row
 from lichen.api.ssb_server.streams.engine import (
     Options,
@@ -96,9 +94,6 @@ def links(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{source, rel, dest, key}``. As in ssb-db, there is no ``limit``."""
     options = options_of(call, is_required=True)
     reader = _Links(call, options)
-    if "." in reader.rel and len(reader.dest) > 1:
-        # Only Lichen names a link by its path, as in vote.link.
-        return own.METHODS[LinkStream.METHOD].run(call)
     return stream(call, flow_of({**options, "limit": None}), reader.old, reader.new, LINKS.ready)
 
 

@@ -6,9 +6,7 @@ from functools import partial
 import orjson
 from msgspec.structs import replace
 
-from lichen.api import streams as own
 from lichen.api.call import OwnCall
-from lichen.api.requests.streams import LogStream
 from lichen.api.ssb_server.private import visible_row
 from lichen.api.ssb_server.streams.engine import (
     PAGE_ITEMS_MAX,
@@ -53,9 +51,6 @@ CLAIMED = Index("claimed", 1, lambda row: [("", claimed_ms(row))], opens=False)
 def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the log in the order of receipt. Bounds are times of receipt."""
     options = options_of(call)
-    if options.get("type") is not None or options.get("author") is not None:
-        # Only Lichen has these options.
-        return own.create_log_stream(call.service, LogStream.parse(call.args))
     if options.get("raw"):
         return create_raw_log_stream(call)
     log = call.service.store.log
