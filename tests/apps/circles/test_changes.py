@@ -176,7 +176,6 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
         cy.call(api.ChangePoll(new.id, drop_dates=[1]))
     page = text_of(cy.get(f"{poll_path(new.id)}/change"))
     assert "Take it over" in page
-    assert "0.3.0" not in page, "a page cannot tell whether anybody has that release"
     cy.post(poll_path(new.id), {"act": "take-over"})
     cy.call(api.ChangePoll(new.id, drop_dates=[1]))
     assert [option.total for option in poll(ben, old).options] == [1, 0]
@@ -191,6 +190,19 @@ def test_a_job_of_today_is_a_shift_and_a_plain_slot_is_corrected(trio: Trio) -> 
     ana.run("poll", "change", key, "--drop-slot", "Cack", "--add-slot", "Cake = 3")
     options = [(option.label, option.total, option.number) for option in poll(ana, key).options]
     assert options == [("Tea", 1, 1), ("Cake", 0, 3)]
+
+
+def test_a_changed_sign_up_gets_no_fallback_and_a_signed_one_corrects_nothing(trio: Trio) -> None:
+    ana = trio[0]
+    old = ask(ana, None, "sign-up", "Cake", "Tea", title="Fair")
+    answer(ana, old, "Tea")
+    done = ana.call(api.ChangePoll(old, drop_dates=[0]))
+    assert len(done.messages) == 2, "the new version, and the withdrawal of the old one"
+    correction = {"type": "poll-change", "root": done.id}
+    ana.publish(correction | {"title": "Fête"})
+    ana.publish(correction | {"title": "Fair", "body": "Already taken: Tea.", "fallback": True})
+    new = poll(ana, done.id)
+    assert (new.title, new.body, new.options[0].total) == ("Fête", "", 1)
 
 
 def test_dropping_an_early_date_restores_the_deadline(trio: Trio) -> None:

@@ -182,7 +182,7 @@ def test_hiding_is_visible_reversible_and_outlasts_the_steward(scene: Scene) -> 
         with refused("Only chat messages"):
             ana.call(api.Hide(circle, key))
     path = f"{circle_path(choir)}/hide"
-    assert "0.3.0 keeps seeing it" in text_of(ana.get(f"{path}?message={segment_of(post)}"))
+    assert "You can undo this" in text_of(ana.get(f"{path}?message={segment_of(post)}"))
     ana.post(path, {"message": post, "hidden": "yes", "back": f"{circle_path(choir)}/people"})
     assert maria.call(api.GetCircle(choir)).pin is None
     with refused("cannot be pinned"):

@@ -293,6 +293,7 @@ def test_a_hand_over_is_final(visit: Any, project: Any, writer: Any) -> None:
         await site.receive(ben)
         who = await site.call("git.handOver", {"repo": repo, "to": ben.id, "leave": True})
         assert (who["counted"], who["former"], who["moved"]) == ([ben.id], [site.own], {})
+        assert "This is final: only the new owner can change the team." in str(who["notes"])
         handed = await open_repo(git_project.peer, "almanac")
         assert handed == replace(git_project.repo, name="almanac", owner=ben.id, founder=site.own)
         for owner, expected in (ben.id, [repo]), (site.own, []):

@@ -379,7 +379,8 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         elif statement.content.get("root") == key:
             by_type.get(statement.type, []).append(statement)
     answers = {statement.key: parse_answer(poll, statement) for statement in by_type[POSITION]}
-    # A fallback is meant for Lichen 0.3.0 alone; see ``encode_fallback``.
+    # Lichen 0.4.0 to 0.6.0 signed a *fallback* with a sign-up's new version: a note on the taken
+    # slots for 0.3.0, in the form of a correction. It must not change the wording.
     changes = [change for change in by_type[CHANGE] if change.content.get("fallback") is not True]
     outcomes = [
         resolution for resolution in by_type[RESOLUTION] if not is_withdrawal(resolution.content)
@@ -653,17 +654,6 @@ def encode_change(
     if names:
         content["names"] = [{"slot": label, "name": name} for label, name in names.items()]
     return content if body is None else content | {"body": body}
-
-
-def encode_fallback(key: MsgId, title: str | None, body: str) -> Content:
-    """Return a correction of a sign-up's new version, which only Lichen 0.3.0 applies.
-
-    That release carries neither corrections nor answers over, so the caller puts the corrected
-    wording and the taken slots into ``title`` and ``body``.
-    """
-    return _without_empty(
-        {"type": CHANGE, "root": key, "title": title, "body": body, "fallback": True}
-    )
 
 
 def encode_withdrawal(poll: Poll) -> Content:

@@ -6,8 +6,7 @@ label is just the name.
 
 To add or remove slots, the asker publishes a new version of the sign-up, and answers pass to it by
 the labels of their slots. So a signed label never changes, also in later versions: a correction
-only says which name to show for it. Lichen 0.4.0 ignores that and shows the old name, but counts
-the same people.
+only says which name to show for it.
 
 ``versions.py`` applies the names after counting. ``poll.options`` then has the labels to show, and
 ``poll.signed_as`` leads from each back to the signed one.

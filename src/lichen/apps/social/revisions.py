@@ -74,11 +74,8 @@ async def edit(peer: Peer, request: Edit) -> Published:
         content: Content = {"type": EDIT, "original": entry.key, "text": linked.text}
         if linked.mentions:
             content["mentions"] = linked.mentions
-        copy = copy_of(content)
-        if warning := entry.content.get("contentWarning"):
-            copy["contentWarning"] = warning  # the search of release 0.2.0 shows the copy's text
         is_already = linked.text == entry.text
-        result = await publish(peer, content, request, is_already=is_already, copy=copy)
+        result = await publish(peer, content, request, is_already=is_already, copy=copy_of(content))
     if result.message:
         # Push the new text's files to other peers.
         linked.share(peer)

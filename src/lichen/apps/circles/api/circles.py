@@ -466,7 +466,7 @@ class Unpin(CircleRequest):
 class Hide(CircleRequest):
     """Hide a post or an offer of a private circle, as the steward.
 
-    Members see who hid it, and can still open it. Lichen 0.3.0 keeps showing it.
+    Members see who hid it, and can still open it.
     """
 
     METHOD = "circles.hide"

@@ -582,7 +582,7 @@ async def hide_command(session: Session, circle: str, message: str, undo: bool) 
         message_id = await resolve_id(client, message, MESSAGE)
         await _publish(session, client, api.Hide(circle, message_id, hidden=not undo))
     if not undo:
-        session.out.info(" ".join(map(WORDS.translate, HIDING)))
+        session.out.info(WORDS.translate(HIDING))
 
 
 @command(

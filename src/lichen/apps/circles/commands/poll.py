@@ -644,13 +644,6 @@ async def _publish_question(
     report(session.out, done, *lines)
     if isinstance(request, api.Ask | api.ChangePoll) and request.until and poll.deadline_ms:
         warn_of_deadline(session.out, request.until, poll.deadline_ms, request.zone)
-    # A sign-up that was just published and has answers is a new version, with answers carried over.
-    if poll.kind.traits.has_slots and poll.answer_count and poll.id in done.messages:
-        warning = _(
-            "Anybody who still has Lichen 0.3.0 sees the taken slots only as a note, and can "
-            "overbook them."
-        )
-        session.out.alert(warning)
     suggest(session.out, poll.id, *next_commands(poll))
 
 

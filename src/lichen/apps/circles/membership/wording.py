@@ -25,10 +25,7 @@ UNDONE = N_(
     "Everything goes on in the old circle."
 )
 EXCLUDED = N_("You were removed from this circle for good.")
-HIDING = (
-    N_("Members see that you hid it, and can still open it. You can undo this."),
-    N_("Whoever still uses Lichen 0.3.0 keeps seeing it."),
-)
+HIDING = N_("Members see that you hid it, and can still open it. You can undo this.")
 """What a steward is told before hiding a message."""
 CONTINUING = (
     N_(

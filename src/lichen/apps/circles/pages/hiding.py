@@ -39,7 +39,7 @@ async def show(visit: Visit) -> Answer:
         "message": message_id,
         "author": post and post.entry.author,
         "text": post and title_of(post.entry),
-        "effects": HIDING,
+        "effect": HIDING,
         "back": _back(visit.query.get("back", ""), circle.id),
     }
     return await shown_page(visit, "hide", data, [post.entry.author] if post else [])

@@ -24,7 +24,6 @@ is overdue. ``shared_options`` maps the index of each unchanged option to its in
 version.
 """
 
-import asyncio
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
@@ -58,7 +57,7 @@ from lichen.apps.circles.polls.actions import (
 from lichen.apps.circles.polls.renaming import check_added, parse_names
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.slot_names import Names, as_signed, with_names
-from lichen.apps.circles.view import folded, has_feeds
+from lichen.apps.circles.view import has_feeds
 from lichen.apps.circles.wording import CANNOT_ANSWER
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -71,12 +70,6 @@ DEADLINE = "deadline"
 DATES = "dates"
 SLOTS = "slots"
 WITHDRAW = "withdraw"
-
-FALLBACK_BYTES_MAX = 2000
-"""The longest description that ``_with_fallback`` writes.
-
-It fits a private message with any title.
-"""
 
 
 def allowed(tally: Tally, own_id: FeedId) -> list[str]:
@@ -103,15 +96,9 @@ async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int |
         deadline_ms = _new_deadline(tally, peer.id, request, now)
         new_version = _replacement(tally, peer.id, request, now)
         names = _new_names(tally, peer.id, request, now)
-        if names:
-            # Lichen 0.4.0 ignores ``names``, so to it a change with nothing else is no correction.
-            # If a later take-over named this change as the wording to keep (``saw``), 0.4.0 would
-            # not find it, and show the original wording. With the title repeated, it is a
-            # correction there too.
-            title = title or tally.title
         contents = []
         # A new version has the deadline itself. An empty ``body`` removes the description.
-        if title or body is not None or (deadline_ms and new_version is None):
+        if title or body is not None or names or (deadline_ms and new_version is None):
             contents.append(
                 content.encode_change(
                     old, title=title, body=body, deadline_ms=deadline_ms, names=names
@@ -127,8 +114,7 @@ async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int |
         # version repeats these, without their corrected names.
         contents += [content.encode_poll(as_signed(new_version)), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
-        new_version_id = done.messages[-2]
-        done = await _with_fallback(peer, replace(done, id=new_version_id))
+        done = replace(done, id=done.messages[-2])
     # The result warns of added dates that may have been misread. ``times`` is empty for a sign-up
     # without shifts, whose added slots are plain text.
     added = request.add_dates if old.times else ()
@@ -185,7 +171,7 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
         # in that wording. So a later correction by the former asker does not affect it.
         new_version = replace(old, replaces=old.key, saw=tally.correction_key)
         done = await _publish(peer, old, [content.encode_poll(as_signed(new_version))])
-        return await _with_fallback(peer, replace(done, id=done.messages[-1]))
+        return replace(done, id=done.messages[-1])
 
 
 def _can_be_taken_over(tally: Tally) -> bool:
@@ -196,52 +182,6 @@ def _can_be_taken_over(tally: Tally) -> bool:
     """
     poll = tally.poll
     return tally.is_stranded or (poll.kind.traits.has_slots and has_left(poll.asker, tally.circle))
-
-
-async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
-    """Tell Lichen 0.3.0 the wording and the taken slots of a sign-up's new version.
-
-    That release shows each version as a list of its own, which is empty at first. So it gets a
-    correction that later releases ignore. ``done.id`` is the new version. Returns ``done`` with the
-    further message, if one was needed.
-    """
-    # Wait until the new version is indexed, so that its tally has the answers that carry over.
-    await folded(peer)
-    tally = await asyncio.to_thread(queries.tally_of, peer, done.id)
-    if tally is None or not tally.poll.kind.traits.has_slots:
-        return done
-    poll = tally.poll
-    # Lichen 0.3.0 shows the new version in its original wording. So it needs no message if that was
-    # not corrected and no coming slot is taken.
-    title = None if tally.title == poll.title else tally.title
-    body = f"{_taken_slots(tally)}\n\n{tally.body}".strip()
-    if title is None and body == poll.body:
-        return done
-    if len(body.encode()) > FALLBACK_BYTES_MAX:
-        body = body.encode()[:FALLBACK_BYTES_MAX].decode(errors="ignore") + "…"
-    fallback = await _publish(peer, poll, [content.encode_fallback(poll.key, title, body)])
-    return replace(done, messages=[*done.messages, *fallback.messages])
-
-
-def _taken_slots(tally: Tally) -> str:
-    """Return a sentence on the taken slots that are still to come; "" if there are none.
-
-    It is signed as part of the description, and is in English for all readers.
-    """
-    poll = tally.poll
-    begun = rota.begun(poll, now_ms())
-    totals = tally.latest.totals
-    taken = "; ".join(
-        f"{label} ({totals[slot]}/{poll.numbers[slot]})"
-        for slot, label in enumerate(poll.options)
-        if totals[slot] and slot not in begun
-    )
-    if not taken:
-        return ""
-    return (
-        f"Already taken: {taken}. These answers to the earlier list still count. "
-        "Update Lichen to see them here."
-    )
 
 
 async def _record_departure(peer: Peer, circle_id: MsgId, asker: FeedId) -> None:

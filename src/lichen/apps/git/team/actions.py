@@ -10,8 +10,8 @@ on*. So ``change_team`` first previews the repository under the new list, and de
 difference. A ``Mirror`` is such a state of the repository, and its ``trust`` says whose pushes
 count.
 
-Lichen 0.4.0 knows neither changes from now on nor hand-overs. For it and for git-ssb, the owner
-also publishes an *echo*: a push that repeats the work of those who leave (see ``echo.py``).
+git-ssb knows neither changes from now on nor hand-overs. So the owner also publishes an *echo*: a
+push that repeats the work of those who leave (see ``echo.py``).
 
 ``service.py`` and ``pages.py`` call these functions.
 """
@@ -77,12 +77,12 @@ async def change_team(
         after = await preview_mirror(peer, repo, new_trust)
         effects = await asyncio.to_thread(compare, peer, before, after)
         notes = await describe(peer, effects)
-        if before.trust.owner == peer.id:
-            notes += _older_peer_warnings(effects)
+        if before.trust.owner == peer.id and after.trust.owner != peer.id:
+            notes.append(N_("This is final: only the new owner can change the team."))
         if is_dry_run:
             return Outcome(after, effects.moved, notes)
         if before.trust.owner == peer.id:
-            # Before the list, so that no older peer sees its branches go back in between.
+            # Before the list, so that no older program sees its branches go back in between.
             notes += await _publish_echo(peer, effects)
         await publish_to(peer, repo, encode_maintainers(repo.id, new_list))
         await queries.folded(peer)
@@ -233,27 +233,6 @@ def _check_sizes(new_list: MaintainerList, change: Change, team_size: int) -> No
         raise ApiError("usage", message)
 
 
-def _older_peer_warnings(effects: Effects) -> list[Phrase]:
-    """Warn where Lichen 0.4.0 cannot follow a change, and no echo helps."""
-    old = effects.before.trust
-    new = effects.after.trust
-    if new.owner != old.owner:
-        return [
-            N_(
-                "This is final: only the new owner can change the team. They need a Lichen newer "
-                "than 0.4.0. Peers with 0.4.0 keep to the founder's last list until they update."
-            )
-        ]
-    # Where several maintainers must agree, the owner's push is only a proposal, so the echo cannot
-    # repeat the refs of somebody who leaves.
-    has_left = new.threshold > 1 and any(feed in new.former for feed in effects.leavers)
-    # ``periods`` has the earlier thresholds that still apply to the pushes of their time. It gains
-    # one if the threshold changes only from now on, which Lichen 0.4.0 does not know.
-    if has_left or (new.periods and new.periods != old.periods):
-        return [N_("Peers with Lichen 0.4.0 may show older branches until they update.")]
-    return []
-
-
 async def _publish_echo(peer: Peer, effects: Effects) -> list[Phrase]:
     """Publish the echo, if the change needs one. Return a warning if that fails."""
     refs, members = echo_of(effects)
@@ -261,5 +240,5 @@ async def _publish_echo(peer: Peer, effects: Effects) -> list[Phrase]:
         if refs or members:
             await publish_echo(peer, effects.after, refs, members)
     except ApiError:  # a thief must be removable even if the quota is used up
-        return [N_("Peers with Lichen 0.4.0 may show older branches until they update.")]
+        return [N_("People who use git-ssb may see other branches.")]
     return []
