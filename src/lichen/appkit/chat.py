@@ -22,8 +22,6 @@ The page's script fetches the lines again, and sends forms, with these parameter
     has      the stamps (see ``Line.stamp``) of the lines that need not be rendered again
     answer   the message that is being replied to, whose current text the reply bar shows
     show     the messages that the steward has hidden, and the owner wants to see anyway
-
-Programs can get a page's data as JSON, so its keys and the fields of these structs cannot change.
 """
 
 import asyncio

@@ -333,13 +333,12 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
             inviter.say(text)
             await join(site, inviter)
         assert count_in(await site.get("/people")) == 2
-        (thread,) = (await site.get(f"{path_of(bert)}.json")).json()["threads"]
-        await site.get(f"{path_of(bert)}/thread/{segment_of(thread['key'])}")
+        line = (await site.get(f"{path_of(bert)}.json")).json()["chat"]["lines"][-1]
+        await site.get(f"{path_of(bert)}/thread/{segment_of(line['post']['thread'])}")
         assert count_in(await site.get("/people")) == 1
         page = (await site.get("/groups")).text
         assert page.index("from anna") < page.index("from bert")
-        newest = (await site.get(f"{path_of(anna)}.json")).json()["newest_no"]
-        await site.post(path_of(anna), {"act": "read", "newest": str(newest)})
+        await site.get(path_of(anna))
         assert count_in(await site.get("/people")) == 0
         anna.say("and again")
         await site.receive(anna.writer)

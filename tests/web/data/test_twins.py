@@ -108,6 +108,19 @@ def test_only_a_private_token_reads_a_private_circle(visit: Any) -> None:
     visit(scene)
 
 
+def test_the_list_of_chats_is_the_same_for_a_private_token_and_closed_to_others(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("groups.create", {"name": "unsaid"})
+        public = bearing(await make_token(site))
+        private = bearing(await make_token(site, name="other", private="1"))
+        chats = (await site.get("/private.json", private)).json()["chats"]
+        assert [chat["title"] for chat in chats] == ["unsaid"]
+        for path in ("/private.json", "/activity.json?kind=mention", "/circles.json"):
+            assert (await site.get(path, public)).status_code == 403, path
+
+    visit(scene)
+
+
 def test_only_a_private_token_reads_balances(visit: Any) -> None:
     async def scene(site: Any) -> None:
         circle = (await site.call("circles.create", {"name": "Lane", "private": True}))["id"]
@@ -127,16 +140,16 @@ def test_only_a_private_token_reads_balances(visit: Any) -> None:
     visit(scene)
 
 
-def test_what_is_for_the_template_alone_is_null(visit: Any) -> None:
+def test_what_is_for_the_template_alone_is_left_out(visit: Any) -> None:
     async def scene(site: Any) -> None:
         for path in ("/network", "/network/reach"):
-            assert (await site.get(f"{path}.json")).json()["reach"] is None
+            assert "reach" not in (await site.get(f"{path}.json")).json()
 
     visit(scene)
     peer: Any = None
     part = Shown("a.html", {"open": 1}, template_only={"code": "unsaid"})
     body = bytes(json_response({"parts": [part]}, Visit(peer, words_for("en"), 0), 200).body)
-    assert json.loads(body)["parts"][0]["data"] == {"open": 1, "code": None}
+    assert json.loads(body)["parts"][0]["data"] == {"open": 1}
     assert b"unsaid" not in body
 
 

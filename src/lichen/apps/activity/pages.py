@@ -69,10 +69,8 @@ async def show_activity(visit: Visit) -> Answer:
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     unread_events = queries.unread_by_kind(peer, inbox)
-    # The tabs put the mentions and replies in chats with the public ones. For scripts they stay
-    # updates, as which they were released.
-    into_tabs = dict if visit.is_twin else tabs.by_tab
-    listed = into_tabs(inbox.events)
+    # The tabs put the mentions and replies in chats with the public ones.
+    listed = tabs.by_tab(inbox.events)
     events = queries.newest(listed, kinds, PAGE_ITEMS, before)
     last_no = events[-1].received_no if events else None
     items = await asyncio.to_thread(
@@ -81,13 +79,13 @@ async def show_activity(visit: Visit) -> Answer:
     causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
     named_in_causes = {feed for cause in causes.values() for feed in cause.named}
     network = network_of(peer, peer.id)
-    counts = {tab: len(tab_events) for tab, tab_events in into_tabs(unread_events).items()}
+    counts = {tab: len(tab_events) for tab, tab_events in tabs.by_tab(unread_events).items()}
     unread = sum(counts[tab] for tab in kinds)
     # While the log has gaps, a mark would also cover unread events that are yet to be found.
     if inbox.is_whole and unread == sum(item.is_unread for item in items):
         await tabs.mark_read(peer, kinds, inbox.newest_no, inbox.newest_update_no)
         # Count again: a script's request does not move the read marks.
-        still_unread = into_tabs(queries.unread_by_kind(peer, inbox))
+        still_unread = tabs.by_tab(queries.unread_by_kind(peer, inbox))
         counts |= {tab: len(still_unread[tab]) for tab in kinds}
         unread = sum(counts[tab] for tab in kinds)
     return Shown(

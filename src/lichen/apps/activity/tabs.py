@@ -2,8 +2,7 @@
 
 A tab lists the events of its kind, such as "reply". The kind "update" has the items of other apps,
 which include the mentions and replies in chats. The page puts those with the public mentions and
-replies, where people look for them. For methods and JSON they stay updates, as which they were
-released.
+replies, where people look for them. For methods they stay updates.
 """
 
 from collections.abc import Collection, Iterable, Mapping

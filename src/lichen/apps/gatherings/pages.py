@@ -1,10 +1,9 @@
 """The pages of gatherings: lists, details, the form, reminders and calendars.
 
 A page function gets a ``Visit``, one request, and answers with a template and its data (``Shown``),
-a redirect (``Moved``) or a file (``Sent``). The data is also the page's JSON form, which scripts
-read, so its keys stay even if no template uses them. A *watch* is a query that an open page runs
-again, to learn that it should change. ``app.py`` also names some functions here as hooks, for Home
-and the pages of circles. Reading is left to ``queries.py``, and publishing to ``actions.py``.
+a redirect (``Moved``) or a file (``Sent``). A *watch* is a query that an open page runs again, to
+learn that it should change. ``app.py`` also names some functions here as hooks, for Home and the
+pages of circles. Reading is left to ``queries.py``, and publishing to ``actions.py``.
 
 A gathering's *host* is its organiser, but anybody who can read it may change it. Its *trusted*
 version has only the changes of the host and of people whom the owner knows.

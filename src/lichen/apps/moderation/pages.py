@@ -61,7 +61,6 @@ async def show_person(visit: Visit, error: ApiError | None) -> Answer:
         "feed": feed,
         "hidden": people[0] if people else None,
         "terms": terms_of(network.choices.people.get(feed)),
-        "circles": await queries.shared_circles(peer, feed),  # only for the released JSON form
         "preview": preview,
         "is_shown": feed in network.choices.shown,  # exempt from the blocks of others
         "faces": await peer.faces([feed, *preview.cut_off, *(cause.by if cause else ())]),
@@ -105,7 +104,6 @@ async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
     data = {
         "feed": feed,
         "removal": removal,
-        "circles": await queries.shared_circles(peer, feed),  # only for the released JSON form
         "preview": preview,
         "named_max": NAMED_MAX,
         "faces": await peer.faces([feed, *affected_people, *preview.cut_off, *preview.stranded]),

@@ -17,7 +17,7 @@ from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Mute, hidden_people
 from lichen.people.network import public_blockers
-from lichen.sdk import BLOCKS, Cause, Circle, FactsView, Peer, SocialNetwork, decode_row, network_of
+from lichen.sdk import BLOCKS, Cause, FactsView, Peer, SocialNetwork, decode_row, network_of
 from lichen.text.excerpts import first_words
 
 ORDER = (MUTE, BLOCK, NETWORK, LIST)
@@ -39,14 +39,6 @@ async def own_network(peer: Peer) -> SocialNetwork:
     await peer.private.folded(FactsView.name, "private")
     await peer.folded("contacts")
     return await asyncio.to_thread(network_of, peer, peer.id)
-
-
-async def shared_circles(peer: Peer, feed: FeedId) -> list[Circle]:
-    """Return the owner's circles that somebody is a member of."""
-    await peer.circles.folded()
-    return [
-        circle for circle in await asyncio.to_thread(peer.circles.joined) if feed in circle.members
-    ]
 
 
 def causes_in(network: SocialNetwork) -> list[Cause]:

@@ -105,7 +105,7 @@ class Shown(msgspec.Struct, frozen=True):
     is_part: bool = False
     """The answer is a part of a page, without the menu, so the menu's counters are not computed."""
     template_only: Mapping[str, object] = {}
-    """More variables, which no script may read. In the JSON twin, each of them is null."""
+    """More variables, which no script may read. The JSON twin leaves them out."""
 
     @property
     def variables(self) -> dict[str, object]:

@@ -36,21 +36,16 @@ PATHS_BY_FIELD = {
 
 
 async def show_settings(visit: OwnVisit) -> Answer:
-    """Show the list. Its JSON form has the values of the pages behind the rows too."""
+    """Show the list, whose rows lead to the other pages."""
     service = visit.service
     local = service.store.local
     data = {
-        "own": service.keyring.id,
-        "secret": service.home.secret,
         "is_checked": is_checked(local, service.keyring.id),
         "backups": Backups.of(service).status(),
         **_look_data(service),
-        **await _storage_data(service),
-        # The list does not show the proxy's state, so it need not wait for the test.
-        **await _privacy_data(visit, tests_proxy=visit.is_twin),
+        "room": await BlobQuota().call(OfflineClient(service)),
         "session_count": count_sessions(local),
         "can_quit": service.autostart is not None,
-        "is_saved": "saved" in visit.query,
     }
     row_values = {
         "has_push": bool(visit.device) and visit.device_id in visit.peer.push.subscriptions(),
@@ -73,7 +68,7 @@ async def show_language(visit: OwnVisit) -> Answer:
 
 async def show_privacy(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     """Show the settings that decide what other computers learn."""
-    data = await _privacy_data(visit, tests_proxy=True, proxy_error=proxy_error)
+    data = await _privacy_data(visit, proxy_error)
     data["may_use_pubs"] = visit.service.candidates.may_use_pubs
     return Shown("web/settings/privacy.html", data, status=400 if proxy_error else 200)
 
@@ -106,12 +101,10 @@ async def _storage_data(service: Service) -> dict[str, object]:
     }
 
 
-async def _privacy_data(
-    visit: OwnVisit, *, tests_proxy: bool, proxy_error: ApiError | None = None
-) -> dict[str, object]:
+async def _privacy_data(visit: OwnVisit, proxy_error: ApiError | None) -> dict[str, object]:
     service = visit.service
     proxy = service.route.proxy
-    problem = await find_problem(proxy) if tests_proxy and proxy is not None else None
+    problem = await find_problem(proxy) if proxy is not None else None
     return {
         "lan": service.lan.mode,
         "strangers": "on" if service.candidates.discloses_to_strangers else "off",

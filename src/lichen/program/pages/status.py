@@ -17,21 +17,15 @@ from lichen.words import N_
 
 REMEDIES = {
     "backups": ("/recovery/backups", N_("Automatic backups")),
-    "disk": ("/settings#files", N_("Limit the disk space for files")),
+    "disk": ("/settings/storage#files", N_("Limit the disk space for files")),
     "views": ("#views", N_("Show the progress")),
     "publishing": ("/publishing", N_("What this means and what you can do")),
     "network": ("/network", N_("Connect to somebody")),
-    "lan": ("/settings#lan", N_("Change local discovery")),
-    "proxy": ("/settings#proxy", N_("Change the proxy")),
+    "lan": ("/settings/privacy#lan", N_("Change local discovery")),
+    "proxy": ("/settings/privacy#proxy", N_("Change the proxy")),
     "hosting": ("/settings/hosting", N_("Hosting")),
 }
 """For each check, the page that helps with a finding, and the text of its link."""
-DIRECT_PATHS = {
-    "/settings#files": "/settings/storage#files",
-    "/settings#lan": "/settings/privacy#lan",
-    "/settings#proxy": "/settings/privacy#proxy",
-}
-"""Where the page links instead of a row of Settings. Its JSON form keeps the released paths."""
 WITH_PATHS = {"version", "apps", "secret", "hosting"}
 """The checks whose findings may name files of the computer. Any remedy may, too."""
 
@@ -68,7 +62,6 @@ async def show_status(visit: OwnVisit) -> Answer:
                 for reason, count in service.shell.close_reasons.items()
             ],
         },
-        template_only={"direct_paths": DIRECT_PATHS},
     )
 
 

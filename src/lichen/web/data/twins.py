@@ -112,7 +112,7 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
         await visit.service.context.catch_up.require()
     answer = await page.function(script_visit)
     if isinstance(answer, Shown):
-        return await asyncio.to_thread(json_response, _page_data(answer), visit, answer.status)
+        return await asyncio.to_thread(json_response, answer.data, visit, answer.status)
     # Bytes and downloads have no JSON form.
     if not isinstance(answer, Moved):
         raise ApiError("not-found", N_("This page does not exist."))
@@ -168,14 +168,6 @@ def json_response(data: object, visit: Visit, status: int) -> Response:
     return Response(body, status, headers, "application/json")
 
 
-def _page_data(shown: Shown) -> dict[str, object]:
-    """Return a page's data, and null for each variable that is only for its template.
-
-    The keys of those variables stay because released twins had them.
-    """
-    return {**shown.data, **dict.fromkeys(shown.template_only)}
-
-
 def _to_json(value: object, visit: Visit) -> object:
     """Convert any value to one that ``json`` can encode. Phrases are translated."""
     if isinstance(value, Enum):
@@ -198,7 +190,7 @@ def _to_json(value: object, visit: Visit) -> object:
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
     if isinstance(value, Shown):  # a part of the page
-        members = {**msgspec.structs.asdict(value), "data": _page_data(value)}
+        members = msgspec.structs.asdict(value)
         del members["template_only"]
         return members
     if isinstance(value, msgspec.Struct):

@@ -8,8 +8,7 @@ A deputy can *continue* a circle as a new one. Members see both as one *street*,
 so the page also lists polls of the earlier circles.
 
 An open page renews itself when ``watch_page`` returns another version than the page has. Scripts
-can fetch a page's data as JSON, which is called its *twin*. They rely on its keys, so these stay,
-even where the template does not use them.
+can fetch a page's data as JSON, which is called its *twin*.
 """
 
 import asyncio
@@ -17,7 +16,7 @@ import asyncio
 import msgspec
 from msgspec.structs import astuple, replace
 
-from lichen.apps.circles import api, board, lists, queries
+from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.expiry import has_just_finished
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results, stewardship
@@ -53,8 +52,6 @@ TASK_CARDS_MAX = 3
 ROWS_MAX = 20
 """How many more open polls, and how many more tasks, are listed after those with cards."""
 CLOSED_ROWS_MAX = 5
-TWIN_ROWS_MAX = {"open": 30, "closed": 5, board.NEEDED: 20, board.TAKEN: 20, board.FADED: 10}
-"""The length of each of the twin's ``lists``. Tasks are listed by their status."""
 
 
 class Polls(msgspec.Struct, frozen=True):
@@ -64,8 +61,8 @@ class Polls(msgspec.Struct, frozen=True):
     open: list[api.PollSummary]
     task_cards: list[Card]
     tasks: list[api.PollSummary]
-    closed: list[api.PollSummary]
-    """The latest closed polls of the street. Only the twin shows them."""
+    has_closed: bool
+    """The street has a closed poll, even if the page shows none."""
     left: list[api.PollSummary]
     """The open polls of an earlier circle that have yet to be asked again in this one."""
     staying: list[api.PollSummary]
@@ -149,7 +146,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
     composer_places = ["circle", "private circle"] if circle.group else ["circle"]
-    # There is only one member, or nothing to show: every list in ``polls`` is empty.
+    # There is only one member, or nothing to show: every field of ``polls`` is empty or false.
     is_new = details.remaining_count == 1 or not (agenda or any(astuple(polls)))
     data = {
         "version": version,
@@ -172,13 +169,9 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
         "composers": peer.composers(*composer_places),
     }
     people = [*people_in_details(details), *circle.members[:FACES_MAX], *faces_in(parts)]
-    people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
+    people += people_in([*polls.open, *polls.tasks, *polls.left, *polls.staying])
     people += people_in(polls.just_finished)
-    if visit.is_twin:
-        twin_lists = await asyncio.to_thread(_twin_lists, peer, circle, visit.now * 1000)
-        data |= {"lists": twin_lists, "is_invited": "invited" in visit.query}
-        people += people_in(poll for polls_of_list in twin_lists.values() for poll in polls_of_list)
-    else:
+    if not visit.is_twin:
         # This also remembers the circle as the one that Home shows.
         others = await switcher(visit, circle)
         data |= {"others": others, "version": _page_version(version, agenda, parts, others)}
@@ -247,24 +240,10 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
         open=summaries(peer, open_polls[card_count:][:ROWS_MAX], now_ms),
         task_cards=[card_of(peer, task, now_ms) for task in tasks[:task_card_count]],
         tasks=summaries(peer, tasks[task_card_count:][:ROWS_MAX], now_ms),
-        closed=summaries(peer, closed[:CLOSED_ROWS_MAX], now_ms),
+        has_closed=bool(closed),
         left=summaries(peer, moves.left_behind(peer, circle, now_ms) if is_member else (), now_ms),
         staying=summaries(peer, moves.staying(peer, circle, now_ms) if is_member else (), now_ms),
     )
-
-
-def _twin_lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
-    """Return the twin's released ``lists``. A continuation also has ``left``, as in ``Polls``."""
-    tallies_by_list = {
-        which: lists.page(lists.in_circle(peer, circle, which, now_ms), 0, TWIN_ROWS_MAX[which])
-        for which in ("open", "closed")
-    }
-    for task in lists.in_circle(peer, circle, "board", now_ms):
-        tallies_by_list.setdefault(board.task_of(task, now_ms).status, []).append(task)
-    listed = {name: tallies_by_list.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
-    if circle.continues is not None:
-        listed["left"] = moves.left_behind(peer, circle, now_ms)
-    return {name: summaries(peer, tallies, now_ms) for name, tallies in listed.items()}
 
 
 def _predecessor(circle: Circle) -> FeedId | None:

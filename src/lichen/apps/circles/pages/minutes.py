@@ -2,9 +2,6 @@
 
 ``circles/minutes.py`` makes the rows. The page also lists the members and the requests to join.
 Removal *for good* shuts somebody out of a private circle by changing its key.
-
-Scripts can fetch the page's data as JSON, which is called its *twin*. They rely on its keys, so
-these stay, even where the template does not use them.
 """
 
 import asyncio

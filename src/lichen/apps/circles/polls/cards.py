@@ -127,11 +127,6 @@ class Card(Hidden, frozen=True, kw_only=True):
     """
     is_hidden: bool
     """The owner hides the asker, so the card is only a link. See ``hiding_cause``."""
-    has_hosts: bool
-    """Somebody who can answer is hosted on another's computer.
-
-    No template uses this, but Lichen 0.3.0 has released it in the JSON form of pages.
-    """
     missing: Sequence[FeedId]
     """For the closer of an overdue poll: who could not answer, and could change the result."""
     is_extendable: bool
@@ -331,7 +326,6 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         correction=_correction(tally),
         saw=tally.correction_key or "",
         is_hidden=hiding_cause(peer, tally) is not None,
-        has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         missing=missing,
         is_extendable=is_worth_extending(tally.poll, now_ms),
         names=names,

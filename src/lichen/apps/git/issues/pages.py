@@ -1,7 +1,6 @@
 """The pages of issues and pull requests. The app's ``pages/routes.py`` includes them.
 
 A page function takes a ``Visit``, one request, and returns a template with its data or a redirect.
-The data's keys are also those of the page's JSON form (its *twin*), so they cannot be renamed.
 ``fault`` is the error to show. A ``Watch`` is a query that an open page runs again, and the page
 refreshes when the version in the answer changes. ``everyday`` opens routes to paired devices.
 

@@ -7,8 +7,7 @@ Removing a maintainer or changing the threshold can undo work, and a hand-over i
 forms lead to ``show_change``, a dry run. Its button posts the same fields to ``change_people``.
 
 The app's ``pages/routes.py`` calls these functions with the ``Visit``, one request, and the
-``Mirror``, the repository's present state on this peer. The keys of the data are also those of a
-page's JSON form, so they cannot be renamed.
+``Mirror``, the repository's present state on this peer.
 """
 
 import asyncio

@@ -14,14 +14,11 @@ which the owner has read. The query of a chat may have:
     part    the script of an open page asks, and needs only the lines
     read    the read mark that the open page began with
 
-A page's *twin* is its JSON form, for scripts. Its keys are released, so some are supplied although
-no template uses them. A *watch* is a query that an open page repeats.
+A *watch* is a query that an open page repeats.
 """
 
 import asyncio
-from collections import UserList
-from collections.abc import Callable, Iterable
-from functools import cached_property, partial
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -51,17 +48,6 @@ from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, q
 
 LATEST_SEARCHED = 10
 """How many of the newest messages are searched for a thread to continue."""
-
-
-class _LazyThreads(UserList[Thread]):
-    """A list that is read on first use. Only the JSON twin of a group's page has its threads."""
-
-    def __init__(self, read: Callable[[], Iterable[Thread]]) -> None:
-        self._read = read
-
-    @cached_property
-    def data(self) -> list[Thread]:  # type: ignore[override]
-        return [*self._read()]
 
 
 async def show_all(visit: Visit) -> Answer:
@@ -105,9 +91,6 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
     visit = chat.visit
     peer = chat.visit.peer
     before = parse_cursor(visit.query.get("before", ""))
-    twin_fields: dict[str, object] = {}
-    if "part" not in visit.query:
-        twin_fields = await asyncio.to_thread(_twin_fields, peer, group, before)
 
     def read(size: int) -> Window:
         read_no = queries.read_to(peer, group)
@@ -137,9 +120,6 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         **page.data,
         **await asyncio.to_thread(_group_data, visit, group),
         "circles": circles,
-        "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
-        "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
-        **twin_fields,
     }
     # Until the owner first writes in a circle's chat, a note says that new and former members can
     # read it.
@@ -158,15 +138,6 @@ def _joins_and_leaves(
         return []
     circles = [*reversed(peer.circles.community(circle).before(circle)), circle]
     return [*joins_in(circles, since[0], until[0]), *leaves_in(circles, since[0], until[0])]
-
-
-def _twin_fields(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:
-    """Return the fields that only the JSON twin uses. An open chat's updates do without them."""
-    return {
-        "newest_no": queries.last_received(peer, group),
-        "unread": queries.count_unread(peer, [group])[group.mark],
-        "older": cursor_text(queries.thread_keys(peer, group, before)[1]),
-    }
 
 
 async def show_thread(visit: Visit) -> Answer:

@@ -5,9 +5,8 @@ this peer sees it. One within a private circle has a ``stage``, and ``lending/pa
 pages for it. ``actions.py`` checks and publishes what the forms send.
 
 A *watch* is a query that an open page runs again as messages arrive. The page reloads its content
-when the watch's ``version`` differs from its own, so both must hash the same data. The keys of a
-page's data are also those of its JSON form, and cannot change. ``everyday`` opens a route to paired
-devices, and ``keeping_draft`` saves a form's input until it is accepted.
+when the watch's ``version`` differs from its own, so both must hash the same data. ``everyday``
+opens a route to paired devices, and ``keeping_draft`` saves a form's input until it is accepted.
 """
 
 import asyncio

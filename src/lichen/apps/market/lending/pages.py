@@ -9,9 +9,9 @@ offers and deals themselves are those of ``offers/`` and ``deals/``.
 ``section`` is its list, such as ``asked`` or ``past``, and ``is_turn`` says that it waits for them.
 
 A *watch* is a query that an open page runs again as messages arrive. The page reloads its content
-when the watch's ``version`` differs from its own. A *twin* is a page's data as JSON, so the keys of
-that data cannot change. ``everyday`` opens a route to paired devices, and ``needs_circles`` shows a
-progress bar instead of a page while circles are being indexed.
+when the watch's ``version`` differs from its own. A *twin* is a page's data as JSON. ``everyday``
+opens a route to paired devices, and ``needs_circles`` shows a progress bar instead of a page while
+circles are being indexed.
 """
 
 import asyncio

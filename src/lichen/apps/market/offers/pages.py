@@ -5,9 +5,9 @@ They are made for public offers. The offer of a private circle, which has a ``ci
 public network turned off, Nearby and the empty form lead there as well.
 
 A *watch* is a query that an open page runs again as messages arrive. The page reloads its content
-when the watch's ``version`` differs from its own. A *twin* is a page's data as JSON, for scripts,
-so the keys of that data cannot change; ``template_only`` is kept out of it. ``everyday`` opens a
-route to paired devices, and ``keeping_draft`` saves a form's input until it is accepted.
+when the watch's ``version`` differs from its own. A *twin* is a page's data as JSON, for scripts;
+``template_only`` is kept out of it. ``everyday`` opens a route to paired devices, and
+``keeping_draft`` saves a form's input until it is accepted.
 """
 
 import asyncio

@@ -6,8 +6,7 @@ the chat, saves drafts and carries out forms. This module tells it which message
 prepare a new one, and adds warnings about people whom a message may not reach.
 
 A ``_no`` is a ``received_no``, a position in this peer's log, and a *read mark* is the one up to
-which the owner has read. The query ``before`` asks for an earlier page. The page's data is also its
-JSON form, whose keys are released and stay even if no template uses them.
+which the owner has read. The query ``before`` asks for an earlier page.
 """
 
 import asyncio
@@ -120,7 +119,6 @@ async def _show(chat: Chat, form: Form) -> Answer:
     replaced = await asyncio.to_thread(unreached_new_keys, peer, others)
     circles = await own_circles(peer)
     data = {
-        **asdict(form),
         **page.data,
         "conversation": conversation,
         "others_max": OTHERS_MAX,
@@ -128,7 +126,6 @@ async def _show(chat: Chat, form: Form) -> Answer:
         "departed": await asyncio.to_thread(_departed_among, peer, circles, conversation),
         # The same conversation with the new keys.
         "new_path": path_of({(moved or replaced).get(feed, feed) for feed in others}),
-        "draft": Draft.of(form.draft, others),
         # The forms that other apps offer here; none for notes to oneself.
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
     }

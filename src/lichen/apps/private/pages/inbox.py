@@ -4,9 +4,8 @@ The list merges the owner's conversations with the rows that other apps add thro
 such as groups. Those apps may also add sections above it, such as invitations. Rows are first made
 without their last message, which is decrypted only for the page that is shown.
 
-A page's *twin* is its JSON form, for scripts. Its keys are released, so the twin lists
-conversations alone, with the unread ones first. A ``_no`` is a ``received_no``, a position in this
-peer's log. A *watch* is a query that an open page repeats.
+A ``_no`` is a ``received_no``, a position in this peer's log. A *watch* is a query that an open
+page repeats.
 """
 
 import asyncio
@@ -67,27 +66,19 @@ async def show_all(visit: Visit) -> Answer:
     version = await _version(visit, app_rows, sections)
     summaries = await asyncio.to_thread(queries.summaries, peer)
     # Rows of equal time keep this order in the sort below, so reading a chat does not move it.
-    if not visit.is_twin:
-        summaries.sort(key=lambda summary: -summary.last_no)
+    summaries.sort(key=lambda summary: -summary.last_no)
     drafts = await asyncio.to_thread(drafts_of, peer)
     rows = await asyncio.to_thread(_conversation_rows, visit, summaries, drafts)
-    if visit.is_twin:
-        newest_no = max((summary.last_no for summary in summaries), default=0)
-    else:
-        rows = sorted([*rows, *app_rows], key=lambda row: -row.at_ms)
-    page, conversations = await asyncio.to_thread(
-        _with_last_messages, visit, rows[first:end], summaries
-    )
+    rows = sorted([*rows, *app_rows], key=lambda row: -row.at_ms)
+    page = await asyncio.to_thread(_with_last_messages, visit, rows[first:end], summaries)
     people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
         "muted": await asyncio.to_thread(muted_among, visit, page),
-        "menu": [*chat_menu(visit), *chat_links(visit)],  # the released JSON has both here
+        "menu": chat_menu(visit),
         "links": chat_links(visit),
         "sections": [] if first else sections,
         "version": version,
-        "conversations": conversations,
-        "drafts": drafts,
         "newest_no": newest_no,
         "has_unread": any(row.unread for row in rows),
         "next_first": end if end < len(rows) else None,
@@ -118,18 +109,17 @@ def _conversation_rows(
 
 def _with_last_messages(
     visit: Visit, page: Sequence[ChatItem], summaries: Sequence[Summary]
-) -> tuple[list[ChatItem], list[Summary]]:
-    """Decrypt the last messages of the conversations on a page.
+) -> list[ChatItem]:
+    """Return a page's rows with the last message of each conversation, which is decrypted.
 
-    Return the page's rows with those messages, and the summaries of its conversations. The rows of
-    other apps stay as they are.
+    The rows of other apps stay as they are.
     """
     people = {row.people for row in page}
     listed = queries.with_last(
         visit.peer, [summary for summary in summaries if summary.others in people]
     )
     last = {path_of(summary.others): summary.last for summary in listed}
-    return [with_line(visit, row, last.get(row.path)) for row in page], listed
+    return [with_line(visit, row, last.get(row.path)) for row in page]
 
 
 async def watch_list(visit: Visit) -> JsonValue:

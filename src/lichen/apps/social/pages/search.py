@@ -12,7 +12,7 @@ people, channels and ids that begin with the text. The page's script gets the sa
 
 A program can ask for the page's data as JSON, its *twin*. It gets the query's plain result:
 private matches are not mixed in with public ones, a word does not also match longer words, and
-titles are not put first. The keys of that data are released, and cannot be renamed.
+titles are not put first.
 
 While the setting "Public network" is off, the owner uses only private circles. The page then finds
 private messages and the members of those circles.

@@ -31,9 +31,6 @@ async def ask_for_number(visit: OwnVisit, error: ApiError | None) -> Answer:
     members = await api.ListMembers().call(OfflineClient(visit.service))
     data = {
         "step": "number",
-        # Scripts read the plain names in ``askers``. The page shows ``asker_names``, which tell
-        # people of one name apart.
-        "askers": [member.name for member in members if member.asks_for_words],
         "asker_names": [
             wording.called(member, visit.words) for member in members if member.asks_for_words
         ],

@@ -102,7 +102,7 @@ async def show_link(visit: OwnVisit) -> Answer:
         # A note if the link works only through Tor or a common friend.
         "needs": prerequisite_note(link) if isinstance(link, invites.FriendLink) else "",
         "requests": rows,
-        "given": issued,  # scripts read the page's JSON form by this name, so it stays
+        "given": issued,
         "circle": circle,
         # Why bringing the link's user into the circle has failed. ``awaits`` is what must still
         # arrive from them, and None before the use and when all is done.
