@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from concurrent.futures import Future
+from contextlib import aclosing
 from typing import Any
 from urllib.parse import quote
 
@@ -33,8 +34,17 @@ class EventStream:
         visit = OwnVisit(peer, words_for("en"), 0.0, service=site.service)
         self.is_let_in = True
         self.questions = lines.questions(watches, visit)
-        self.events: AsyncIterator[bytes] = lines.events(self.questions, lambda: self.is_let_in)
+        self.events: AsyncIterator[bytes] = self._subscribed(lines)
         self._next: asyncio.Task[bytes] | None = None
+
+    async def _subscribed(self, lines: Live) -> AsyncIterator[bytes]:
+        """Send the watches after the first ping, as a page does, and yield what follows."""
+        events: Any = lines.events(lambda: self.is_let_in, self)
+        async with aclosing(events):
+            if await anext(events, None) == PING:
+                assert lines.subscribe(self, self.questions)
+            async for event in events:
+                yield event
 
     async def receive(self) -> tuple[str, Any]:
         """Return the next event; wait for it."""
@@ -428,7 +438,7 @@ def test_streams_are_limited(visit: Play, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(limits, "PAGES_LIVE_MAX", 1)
         line = EventStream(site.server._live, site, "web.state")
         await line.receive()
-        answer = await site.get("/live?watch=web.state")
+        answer = await site.get("/live")
         assert answer.status_code == 503
         await line.close()
         assert not site.server._live.is_full

@@ -138,20 +138,25 @@ def test_only_its_own_session_changes_the_watches_of_a_stream(serve: Any) -> Non
             httpx.AsyncClient(base_url=server.origin, headers=own.headers) as other,
         ):
             await own.get(server.open_link().url)
-            path = "/live?stream=a&watch=web.state"
+            path = "/live?stream=a"
+            first = {"watches": ["web.state"]}
             async with own.stream("GET", path) as line:
                 events = (text async for text in line.aiter_lines() if text)
+                assert [await anext(events), await anext(events)] == ["event: ping", "data:"]
+                await own.post(path, json=first)
                 assert "web.state" in await anext(events)
-                refused = f"{path}&watch=web.folding"
-                assert (await other.post(refused)).status_code == 401
+                refused = {"watches": ["web.state", "web.folding"]}
+                assert (await other.post(path, json=refused)).status_code == 401
                 await other.get(server.open_link().url)
-                assert (await other.post(refused)).status_code == 404
-                assert (await own.post(refused, headers={"origin": "null"})).status_code == 403
+                assert (await other.post(path, json=refused)).status_code == 404
+                foreign = await own.post(path, json=refused, headers={"origin": "null"})
+                assert foreign.status_code == 403
                 assert (await own.post("/live?stream=b")).status_code == 404
+                both = {"watches": ["web.state", "web.publishing"]}
                 for _ in range(2):  # a watch that comes back sends its result again
-                    assert (await own.post(f"{path}&watch=web.publishing")).status_code == 204
+                    assert (await own.post(path, json=both)).status_code == 204
                     assert "web.publishing" in await anext(events)
-                    await own.post(path)
+                    await own.post(path, json=first)
 
     asyncio.run(scene())
 
@@ -166,7 +171,7 @@ def test_a_stop_while_pages_are_open_leaves_nothing(serve: Any) -> None:
                 ready: asyncio.Queue[bytes] = asyncio.Queue()
 
                 async def listen() -> None:
-                    async with browser.stream("GET", "/live?watch=web.state") as line:
+                    async with browser.stream("GET", "/live") as line:
                         async for chunk in line.aiter_bytes():
                             ready.put_nowait(chunk)
 
@@ -272,8 +277,8 @@ def test_open_prints_a_login_link_that_works_once(tmp_path: Path) -> None:
         with httpx.Client() as browser:
             assert browser.get(url).status_code == 200
             assert browser.get(f"{origin}/people").status_code == 200
-            with browser.stream("GET", f"{origin}/live?watch=web.state") as line:
-                assert b"web.state" in next(line.iter_bytes())
+            with browser.stream("GET", f"{origin}/live") as line:
+                assert b"ping" in next(line.iter_bytes())
                 code, err = stop(peer)
         assert (code, err) == (0, b""), "a page is open and listens"
         assert not Path(as_json["file"]).exists()

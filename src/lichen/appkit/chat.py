@@ -19,7 +19,7 @@ The page's script fetches the lines again, and sends forms, with these parameter
     part     only the part of the page that the script renews is wanted
     size     how many messages to show
     seen     the newest message is in view, so the chat is marked as read
-    has      the stamps (see ``Line.stamp``) of the lines that need not be rendered again
+    has      in a form: the stamps (``Line.stamp``) of the lines that need not be rendered again
     answer   the message that is being replied to, whose current text the reply bar shows
     show     the messages that the steward has hidden, and the owner wants to see anyway
 """
@@ -449,7 +449,7 @@ class Chat(msgspec.Struct, frozen=True):
                     for line in lines
                     if line.post.entry or line.card
                 },
-                "has": {*self.visit.form.get("has", query.get("has", "")).split(".")} - {""},
+                "has": {*self.visit.form.get("has", "").split(".")} - {""},
                 "earlier": window.earlier,
                 "hidden_count": window.hidden_count,
                 "read_to_no": window.read_to_no,
@@ -460,8 +460,6 @@ class Chat(msgspec.Struct, frozen=True):
                 "since": since,
                 "query": before,
                 "is_part": "part" in query,
-                # Only the script of release 0.3.0 puts the stamps into the URL.
-                "has_old_script": "has" in query,
                 "requests_by": senders,
                 "own_ids": tuple(dict.fromkeys((*peer.private.own_ids, *own_earlier_keys))),
                 "replaced": replaced,

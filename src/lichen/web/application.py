@@ -80,7 +80,7 @@ from lichen.web.forms import (
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard, origin_of
 from lichen.web.links import repair_request
-from lichen.web.live import Live, Questions, Subscription
+from lichen.web.live import Live, Subscription
 from lichen.web.phone_time import phone_time_s
 from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
@@ -407,10 +407,8 @@ class PageServer(ABC):
             return Response(media_type="text/event-stream")
         if self._live.is_full:
             return Response("later\n", HTTPStatus.SERVICE_UNAVAILABLE, media_type="text/plain")
-        key = self._stream_key(request) if "stream" in request.query_params else None
-        questions = self._questions(request, Subscription())
         response = StreamingResponse(
-            self._live.events(questions, lambda: self._is_signed_in(request), key),
+            self._live.events(lambda: self._is_signed_in(request), self._stream_key(request)),
             media_type="text/event-stream",
             # The second header keeps nginx from holding events back.
             headers={"cache-control": "no-store", "x-accel-buffering": "no"},
@@ -423,7 +421,8 @@ class PageServer(ABC):
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
         self._record_device_time(request)
-        questions = self._questions(request, await _read_subscription(request))
+        subscription = await _read_subscription(request)
+        questions = self._live.questions(subscription.watches, self._visit(request))
         is_open = self._live.subscribe(self._stream_key(request), questions)
         return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
 
@@ -446,9 +445,8 @@ class PageServer(ABC):
             return Response(media_type="application/json", headers=headers)
         subscription = await _read_subscription(request)
         is_signed_in = partial(self._is_signed_in, request)
-        polling = self._live.poll(
-            self._questions(request, subscription), is_signed_in, subscription
-        )
+        questions = self._live.questions(subscription.watches, self._visit(request))
+        polling = self._live.poll(questions, is_signed_in, subscription)
         updates = await _while_connected(request, polling)
         if not is_signed_in():  # the session ended during the wait
             return await self._closed(request)
@@ -457,11 +455,6 @@ class PageServer(ABC):
         )
         self._renew_cookie(request, response)
         return response
-
-    def _questions(self, request: Request, subscription: Subscription) -> Questions:
-        """Return a request's watches. The pages of release 0.3.0 have them in the URL."""
-        watches = subscription.watches or request.query_params.getlist("watch")
-        return self._live.questions(watches, self._visit(request))
 
     def _stream_key(self, request: Request) -> tuple[str, str]:
         """Return what identifies a stream. It includes the session, so no other can change it."""

@@ -215,20 +215,18 @@ class Live:
             stream.subscribe(questions)
         return bool(streams)
 
-    async def events(
-        self, questions: Questions, is_signed_in: Callable[[], bool], key: Hashable = None
-    ) -> AsyncIterator[bytes]:
+    async def events(self, is_signed_in: Callable[[], bool], key: Hashable) -> AsyncIterator[bytes]:
         """Yield the events of one stream until it is closed or its session ends.
 
-        Without watches it begins with a ping, by which the page sees that events get through. The
-        page then sends its watches, which ``subscribe`` passes to the stream with the same ``key``.
+        It begins with a ping, by which the page sees that events get through. The page then sends
+        its watches, which ``subscribe`` passes to the stream with the same ``key``.
         """
         is_open = partial(self._is_open, is_signed_in)
-        stream = _Stream(questions, {})
+        stream = _Stream({}, {})
         clock = asyncio.get_running_loop().time
         self._streams[stream] = key
         try:
-            if not questions and is_open():
+            if is_open():
                 yield PING
             while is_open():
                 round_began_at = clock()

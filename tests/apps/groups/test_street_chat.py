@@ -85,7 +85,7 @@ def test_a_hidden_message_shows_only_on_request(visit: Visit, member: Any) -> No
         street.record(hide={rude: False})
         await street.receive()
         has = ".".join(re.findall('data-stamp="([^"]+)', page))
-        part = await street.page(f"?part=1&has={has}")
+        part = (await site.post(f"{street.path}?part=1", {"act": "lines", "has": has})).text
         assert "You turnip" in line_of(part, reply)
         assert re.findall('data-version="[^"]+', part)[0] not in page
 

@@ -122,15 +122,11 @@ def test_only_changed_lines_are_rendered_again(visit: Visit, writer: Any) -> Non
         first, _second = await say(site, path, "First"), await say(site, path, "Second")
         await say(site, path, "Third", answers=first)
         has = ".".join(re.findall(r'data-stamp="(\w+)"', (await site.get(path)).text))
-        assert (await site.get(f"{path}?part=1&has={has}")).text.count("data-same") == 3
         posted = await site.post(f"{path}?part=1", {"act": "lines", "has": has})
         assert posted.text.count("data-same") == 3
         await say(site, path, "Changed", edits=first)
-        part = (await site.get(f"{path}?part=1&has={has}")).text
+        part = (await site.post(f"{path}?part=1", {"act": "lines", "has": has})).text
         assert re.findall(r'dir="auto"><p>(\w+)', part) == ["Changed", "Third"]
-        assert "chat-menu" not in part, "the styles of release 0.3.0 would not hide it"
-        assert "Reload the page" in part
-        assert "Reload the page" not in posted.text
 
     visit(scene)
 

@@ -216,12 +216,19 @@ def test_another_origin_is_refused_everywhere(visit: Any, phones: Any) -> None:
 
 def test_a_device_cannot_watch_the_pairing(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
-        phone, path = await phones.paired(site), "/live?stream=a&watch=web.devices&watch=web.state"
+        phone, path = await phones.paired(site), "/live?stream=a"
         async with phone.client() as client, client.stream("GET", path) as live:
             events = (line async for line in live.aiter_lines() if line)
+            assert [await anext(events), await anext(events)] == ["event: ping", "data:"]
+            headers = {"origin": phone.origin}
+            await client.post(path, json={"watches": ["web.devices", "web.state"]}, headers=headers)
             assert "web.state" in await anext(events)
             assert (await site.post(path, {})).status_code == 404, "another session"
-            await client.post(f"{path}&watch=web.publishing", headers={"origin": phone.origin})
+            await client.post(
+                path,
+                json={"watches": ["web.devices", "web.state", "web.publishing"]},
+                headers=headers,
+            )
             assert "web.publishing" in await anext(events)
 
     visit(scene)

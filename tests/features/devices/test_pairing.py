@@ -144,9 +144,9 @@ def test_revoking_ends_open_pages_of_that_device_only(visit: Any, phones: Any) -
         with pytest.raises(ApiError, match="Several devices"):
             await site.call("lichen.revokeDevice", "twin")
         first, _ = await site.call("lichen.devices")
-        async with lost.client() as client, client.stream("GET", "/live?watch=web.state") as live:
+        async with lost.client() as client, client.stream("GET", "/live") as live:
             lines = live.aiter_lines()
-            assert "web.state" in await anext(lines)
+            assert [await anext(lines), await anext(lines)] == ["event: ping", "data:"]
             await site.post(PAGE, {"act": "revoke", "device": first["id"]})
             async with asyncio.timeout(limits.PING_S / 2):  # not at the next keep-alive
                 assert not any([line async for line in lines])

@@ -125,8 +125,12 @@ async def test_live_queries_are_the_members_own(street: Street) -> None:
     every = {watch.name for app in (WEB_APP, *street.service.apps) for watch in app.watches}
     closed = sorted(every - served)
     assert {"web.network", "git.used"} <= set(closed)
-    async with bea.http.stream("GET", "/live", params={"watch": [*closed, "web.state"]}) as stream:
+    async with bea.http.stream("GET", "/live?stream=a") as stream:
         lines = stream.aiter_lines()
+        while await anext(lines):  # the first ping
+            pass
+        watches = {"watches": [*closed, "web.state"]}
+        assert (await bea.http.post("/live?stream=a", json=watches)).is_success
         while "Hosted by" not in (line := await anext(lines)):
             assert not line.startswith("data:")
         await street.ask(api.RemoveMember("Bea"))

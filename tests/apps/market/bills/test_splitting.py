@@ -83,7 +83,7 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
     ana, bea, cy = new_street
     lane = found_circle(*new_street, is_private=True)
     home = f"/circles/{segment_of(lane)}"
-    form = ana.post("/market/split", {"circle": lane})
+    form = ana.get(f"/market/circles/{segment_of(lane)}/split")
     assert "with its currency" in submit(ana, form, "Send", amount="86", note="x").text
     assert accounts_in(ana, lane) == []
     bill = text_of(submit(ana, form, "Send", amount="86€50", note=HOSTILE))
@@ -165,7 +165,7 @@ def test_a_form_that_is_sent_again_finishes_an_interrupted_bill(
         raise ApiError("refused", "stopped")
 
     ana, bea, _cy = street
-    form = ana.post("/market/split", {"circle": lane})
+    form = ana.get(f"/market/circles/{segment_of(lane)}/split")
     with monkeypatch.context() as patch:
         patch.setattr(actions, step, stop)
         assert submit(ana, form, "Send", amount="86 EUR", note="Dinner").status == 400
@@ -363,7 +363,7 @@ def test_a_new_form_asks_before_it_sends_an_equal_bill(street: Street, lane: str
     ana, bea, _cy = street
 
     def send() -> Response:
-        form = ana.post("/market/split", {"circle": lane})
+        form = ana.get(f"/market/circles/{segment_of(lane)}/split")
         return submit(ana, form, "Send", amount="86€", note="Dinner")
 
     first = send()

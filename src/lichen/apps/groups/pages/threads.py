@@ -44,7 +44,7 @@ from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Circle, Composer, Peer
-from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, query_number
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, query_number
 
 LATEST_SEARCHED = 10
 """How many of the newest messages are searched for a thread to continue."""
@@ -228,14 +228,8 @@ async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
 
 
 async def write_in_group(visit: Visit) -> Answer:
-    """Carry out a form of the chat, or mark it as read."""
+    """Carry out a form of the chat."""
     group, chat = await _chat_at(visit)
-    if visit.form.get("act") == "read":
-        newest_no = number_in(visit.form, "newest")
-        if newest_no is not None:
-            # A read mark only moves forward, so one beyond the log would cover future messages.
-            queries.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
-        return Moved(path_of(group.info.root))
 
     async def prepare(request: PrivatePostRequest) -> Prepared:
         root = await asyncio.to_thread(_thread_for, chat, group, request.quote)

@@ -15,26 +15,16 @@ import asyncio
 from functools import partial
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts.actions import find_circle
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
 from lichen.apps.market.accounts.old_keys import replaced_in_continuations
 from lichen.apps.market.bills import actions, plans, rules, wording
 from lichen.apps.market.bills.api import Split, SplitBill
 from lichen.apps.market.bills.places import open_place
 from lichen.apps.market.drafts import draft_of
-from lichen.apps.market.paths import account_path, bill_path, circle_offers_path
+from lichen.apps.market.paths import account_path, bill_path
 from lichen.sdk import ApiError, FeedId
 from lichen.sdk.web import Answer, Moved, Shown, Visit, chosen_in, message_at, segment_of
 from lichen.words import N_
-
-
-async def compose(visit: Visit) -> Answer:
-    """Redirect from the menu of a circle to its form.
-
-    A circle's menu leads to Expenses instead, but this path is released, and still answers.
-    """
-    circle = await find_circle(visit.peer, visit.form.get("circle", ""))
-    return Moved(f"{circle_offers_path(circle.id)}/split")
 
 
 async def show(

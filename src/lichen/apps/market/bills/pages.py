@@ -117,7 +117,6 @@ async def _read_bill_page(
 
 PAGES = everyday(
     *needing_circles(
-        Page("/market/split", form.compose, "POST"),
         Page("/market/circles/{circle}/split", form.show),
         Page("/market/circles/{circle}/split", keeping_draft(form.send), "POST"),
         Page("/market/accounts/{account}/split", form.show),
