@@ -218,6 +218,8 @@ def test_status_in_words_and_json(lichen: Lichen, client: Any) -> None:
         "feeds": 3,
         "ownSequence": 7,
         "isGuarded": True,
+        "publishing": client.answers["status"]["publishing"]
+        | {"state": "guarded", "words": "waiting until others have answered"},
         "forkedFeeds": [BERT],
         "distrustedPeers": [BERT],
         "damage": "the database is damaged",

@@ -11,10 +11,9 @@ from commanding import run_command
 from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
 
 from lichen import __version__
-from lichen.api import health
+from lichen.api import health, shared_paths
 from lichen.api.methods import MODULES
 from lichen.api.sessions import LocalSession
-from lichen.node.interface.app import answer
 from lichen.node.runtime import installation
 
 
@@ -30,11 +29,8 @@ def beside(open_peer: OpenPeer, tmp_path: Path) -> Any:  # noqa: F811
 
 
 @pytest.fixture
-def unreported(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def without_version(call: object) -> Any:
-        return {"status": "ok"}
-
-    monkeypatch.setitem(health.METHODS, "lichen.health", answer(without_version))
+def older(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(health, "__version__", "0.5.0")
 
 
 @pytest.fixture
@@ -58,15 +54,15 @@ def test_the_installed_version_needs_no_restart(beside: Any) -> None:
         "sync --once --timeout 0.1",
     ],
 )
-def test_a_command_warns_once(beside: Any, unreported: None, command: str) -> None:
+def test_a_command_warns_once(beside: Any, older: None, command: str) -> None:
     stderr = beside(*command.split(), "--quiet").stderr
-    assert stderr.count(f"Lichen 0.1.0 is running, but Lichen {__version__} is installed") == 1
-    assert "Ctrl-C" in stderr
+    assert stderr.count(f"Lichen 0.5.0 is running, but Lichen {__version__} is installed") == 1
+    assert "lichen stop" in stderr
 
 
-def test_a_second_start_says_that_the_first_needs_a_restart(beside: Any, unreported: None) -> None:
+def test_a_second_start_says_that_the_first_needs_a_restart(beside: Any, older: None) -> None:
     ended = beside("start", "--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-pubs")
-    assert "Lichen 0.1.0 is running" in ended.stderr
+    assert "Lichen 0.5.0 is running" in ended.stderr
     assert "is in use by" in ended.stderr
 
 
@@ -80,11 +76,12 @@ def test_a_script_is_warned_and_gets_its_answer(
     assert "lichen stop" in ended.stderr
 
 
-def test_the_remedy_for_a_missing_method_is_the_restart(
-    beside: Any, monkeypatch: pytest.MonkeyPatch
+def test_a_peer_that_cannot_check_a_path_is_not_trusted_and_needs_a_restart(
+    beside: Any, older: None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.delitem(health.METHODS, "lichen.health")  # as in the first release
-    ended = beside("health", "--json")
+    monkeypatch.delitem(shared_paths.METHODS, "lichen.locatePath")
+    ended = beside("backup", str(tmp_path / "copy"), "--json")
+    assert not (tmp_path / "copy").exists()
     warning, error = map(json.loads, ended.stderr.splitlines())
     assert (ended.returncode, error["error"]) == (1, "failed")
     assert "does not have this feature" in error["message"]

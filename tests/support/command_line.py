@@ -16,8 +16,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.shared_paths import locate
 
-FIRST_STATUS = {
-    "version": "0.1.0",
+STATUS = {
+    "version": "0.6.0",
     "id": "@me",
     "directory": "/home/anna",
     "isRunning": False,
@@ -26,6 +26,7 @@ FIRST_STATUS = {
     "hops": 2,
     "messages": 0,
     "unaudited": 0,
+    "receiving": None,
     "audit": None,
     "feeds": 0,
     "ownSequence": 0,
@@ -35,7 +36,16 @@ FIRST_STATUS = {
     "damage": None,
     "distrustedPeers": [],
     "forkedFeeds": [],
+    "limitedFeeds": [],
     "isGuarded": False,
+    "paused": None,
+    "publishing": {
+        "state": "allowed",
+        "words": "",
+        "remedy": "",
+        "phrases": {"words": None, "remedy": None},
+    },
+    "proxy": None,
     "lan": {"mode": "off", "is_chosen": False, "is_open": False, "problems": []},
     "views": [],
     "folding": None,
@@ -57,7 +67,7 @@ FIRST_STATUS = {
         "blob_faults": 0,
     },
 }
-"""The result of ``status`` with only the members that the first release has."""
+"""The result of ``status`` without the members that features add."""
 NO_CONSEQUENCES = {
     "isBlocked": False,
     "cutsOffLater": False,
@@ -96,7 +106,7 @@ class FakeClient:
             "lichen.folding": None,
             "lichen.locatePath": lambda request: msgspec.to_builtins(locate(request["path"])),
             "lichen.health": {"status": "ok"},
-            "status": dict(FIRST_STATUS),
+            "status": dict(STATUS),
         }
         self.calls: list[tuple[str, tuple[JsonValue, ...]]] = []
 

@@ -31,7 +31,7 @@ class AttendedClient:
         try:
             return await self._client.call(self._prefix + name, *args)
         except ApiError as error:
-            self._ask(name, error)
+            self._ask(error)
         return await self._client.call(name, *args)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
@@ -40,7 +40,7 @@ class AttendedClient:
             async for item in self._client.source(self._prefix + name, *args):
                 yield item
         except ApiError as error:
-            self._ask(name, error)
+            self._ask(error)
             async for item in self._client.source(name, *args):
                 yield item
 
@@ -48,13 +48,11 @@ class AttendedClient:
         """Call a source method whose items are bytes. Raises ApiError."""
         return self._client.binary(name, *args)
 
-    def _ask(self, name: str, error: ApiError) -> None:
+    def _ask(self, error: ApiError) -> None:
         """Raise ApiError unless the call is to be repeated."""
         if error.message != UNWARNED:
-            # A peer of an earlier release knows no method by this name.
-            if ATTENDED + name not in error.message.replace(",", "."):
-                raise error
-        elif error.hint:
+            raise error
+        if error.hint:
             for line in WORDS.translate(error.hint).splitlines():
                 self._out.alert(line)
             if not is_agreed(_("Publish anyway? [y/N]")):

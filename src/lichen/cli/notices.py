@@ -121,21 +121,12 @@ class PublishingReport(Protocol):
     """A status, or the report of a sync."""
 
     @property
-    def publishing(self) -> "PublishingState | UnsetType | None":
-        """The state of publishing, which an older peer omits."""
-
-    @property
-    def paused(self) -> "Pause | UnsetType | None":
-        """The pause, if there is one."""
-
-    @property
-    def is_guarded(self) -> bool | UnsetType:
-        """Whether publishing waits for other peers."""
+    def publishing(self) -> "PublishingState | None":
+        """The state of publishing; None in a report of a sync that is not the last."""
 
 
 def publishing_words(report: PublishingReport) -> list[str]:
     """Return what publishing waits for and the remedy; nothing if it is allowed."""
-    if not report.publishing:  # an older peer is running, whose guard counts any answer
-        waiting = _("waiting until other peers have been asked for your feed")
-        return pause_words(report.paused) or ([waiting] if report.is_guarded else [])
+    if report.publishing is None:
+        return []
     return [] if report.publishing.state == "allowed" else words_and_remedy(report.publishing)

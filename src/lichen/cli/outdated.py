@@ -8,8 +8,6 @@ from lichen.node.runtime.installation import RESTART, replaced_error
 from lichen.version import __version__
 from lichen.words import N_
 
-_UNREPORTED = "0.1.0"
-"""The version of a peer that does not report one. It has no ``lichen stop``, either."""
 _RESTART_BY_HAND = N_(
     "Restart it: press Ctrl-C in its terminal, and start Lichen again. For a service: lichen "
     "service install"
@@ -17,7 +15,7 @@ _RESTART_BY_HAND = N_(
 _RESTART_SERVER = N_(
     "Restart it: restart its service, or press Ctrl-C in its terminal and start it again."
 )
-"""``lichen service`` is only for a peer, and ``lichen stop`` for no server up to version 0.5.0."""
+"""``lichen service`` is only for a peer."""
 
 
 async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
@@ -32,11 +30,9 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
         if not peer.link.is_open and await is_running(home):  # it cannot import its methods
             message = N_("Lichen is running but does not answer. This can happen after an update.")
             raise ApiError(error.slug, message, _restart_hint(home, has_stop=False)) from error
-        if not is_missing_method(error):
-            return None  # the command's own call reports it
-        return _other_version(home, _UNREPORTED)
-    if health.version != __version__:
-        return _other_version(home, health.version or _UNREPORTED)
+        return None  # the command's own call reports it
+    if health.version and health.version != __version__:
+        return _other_version(home, health.version)
     if not health.is_replaced:
         return None
     return ApiError("failed", replaced_error().message, _restart_hint(home, has_stop=True))
@@ -48,7 +44,7 @@ def _other_version(home: Home, running: str) -> ApiError:
         running=running,
         installed=__version__,
     )
-    return ApiError("failed", message, _restart_hint(home, has_stop=running != _UNREPORTED))
+    return ApiError("failed", message, _restart_hint(home, has_stop=True))
 
 
 def _restart_hint(home: Home, *, has_stop: bool) -> str:

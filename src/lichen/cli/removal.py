@@ -32,7 +32,7 @@ class _TieRow(Hidden, frozen=True, rename="camel"):
     path: str
     people: tuple[str, ...]
     is_exempt: bool
-    group: str | msgspec.UnsetType | None = msgspec.UNSET
+    group: str | None = None
 
 
 class _Preview(msgspec.Struct, frozen=True, rename="camel"):

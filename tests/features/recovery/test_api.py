@@ -2,13 +2,11 @@
 
 from typing import Any
 
-import msgspec
 import pytest
 
 from lichen.features.recovery.api import backups, comeback, handover, move, shares, words
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
-from lichen.node.values import to_json
 
 ID = generate_identity(bytes(32)).id
 
@@ -45,20 +43,6 @@ def test_requests_are_sent_as_released_peers_read_them() -> None:
     assert request.to_args() == [{"claim": False, "sequence": 0, "asOfMs": 0, "without": ["7"]}]
 
 
-def test_nothing_is_added_to_the_status_of_an_older_peer() -> None:
-    answer = {
-        "id": ID,
-        "isGuarded": True,
-        "isUnknown": False,
-        "asked": [],
-        "unaware": [],
-        "pubs": {},
-        "newest": {"key": "%key", "timestamp": 1, "text": "half a character: \ud83d"},
-    }
-    answer |= dict.fromkeys(("sequence", "follows", "circles", "private", "blobs", "blobsNamed"), 1)
-    assert to_json(msgspec.convert(answer, comeback.IdentityStatus)) == answer
-
-
 @pytest.mark.parametrize("members", [{"secret": ["canary"]}, {"secret": "canary", "backup": None}])
 def test_a_refused_import_does_not_quote_the_secret(members: Any) -> None:
     with pytest.raises(ApiError) as caught:
@@ -69,7 +53,7 @@ def test_a_refused_import_does_not_quote_the_secret(members: Any) -> None:
 def test_no_repr_shows_a_secret_or_private_text() -> None:
     values = [
         handover.ImportIdentity("canary"),
-        comeback.NewestMessage("%key", 0, "canary"),
+        comeback.NewestMessage("%key", 0, "canary", "A post"),
         move.MoveEntry("1", "mute", "canary", "", is_private=True, at_ms=0, content={}),
         move.MoveTask("circle", "Circle", "canary", "/"),
         shares.KeptShares(ID, "", ["canary"], has_moved=False),

@@ -32,7 +32,7 @@ Number = int | float
 class Record(msgspec.Struct, frozen=True, rename="camel"):
     """A result. Every member is sent, as null if it is None, unless it is ``msgspec.UNSET``.
 
-    A member that a released peer omits needs a default.
+    A member that the last release omits needs a default, since a command may meet such a peer.
     """
 
 

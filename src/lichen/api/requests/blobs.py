@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 
-from msgspec import UNSET, UnsetType
-
 from lichen.api.requests import Record
 from lichen.api.requests.arguments import OptionsRequest, OptionsStreamRequest
 from lichen.feed.boxes.hidden import Hidden
@@ -80,7 +78,7 @@ class AttachedFile(Record, Hidden, frozen=True):
     type: str
     size: int
     markdown: str
-    has_location: bool | UnsetType = UNSET
+    has_location: bool
     """Whether the file is a recording that contains a location."""
 
 

@@ -88,7 +88,7 @@ class NetworkState(Struct, frozen=True):
 
 
 class Status(Record, frozen=True, kw_only=True):
-    """The state of a peer. Only an older release leaves members out."""
+    """The state of a peer."""
 
     version: str
     id: FeedId
@@ -100,7 +100,7 @@ class Status(Record, frozen=True, kw_only=True):
     messages: int
     unaudited: int
     """Messages whose signatures are not checked yet."""
-    receiving: Backlog | UnsetType | None = UNSET
+    receiving: Backlog | None
     """Null unless many messages are still to be received."""
     audit: Backlog | None
     """Null unless many messages are still to be verified."""
@@ -112,14 +112,14 @@ class Status(Record, frozen=True, kw_only=True):
     damage: str | None
     distrusted_peers: list[FeedId]
     forked_feeds: list[FeedId]
-    limited_feeds: list[FeedId] | UnsetType = UNSET
+    limited_feeds: list[FeedId]
     """The feeds that have reached the limit per feed."""
     is_guarded: bool
-    paused: Pause | UnsetType | None = UNSET
+    paused: Pause | None
     """Null unless publishing is paused."""
-    publishing: PublishingState | UnsetType = UNSET
+    publishing: PublishingState
     lan: LanState
-    proxy: str | UnsetType | None = UNSET
+    proxy: str | None
     reach: Ways | UnsetType = UNSET
     """The result of ``lichen.reach``."""
     backups: BackupStatus | UnsetType = UNSET

@@ -12,8 +12,6 @@ import may therefore store these first, and leave their signatures to a backgrou
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from msgspec import UNSET, UnsetType
-
 from lichen.api.requests import OwnStreamRequest, Record
 from lichen.api.requests.health import Pause
 from lichen.feed.canonical import JsonValue
@@ -45,7 +43,7 @@ class ImportReport(Record, frozen=True, kw_only=True):
     """How often since the start the audit has truncated a feed at an invalid signature."""
     done: bool
     """True in the last report."""
-    paused: Pause | UnsetType | None = UNSET
+    paused: Pause | None
     """In the last report, why publishing is paused, if it is."""
 
 

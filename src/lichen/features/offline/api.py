@@ -4,14 +4,12 @@ A *sync* connects to the known peers once, and finds out which of them have the 
 message. A *bundle* is a file that carries messages and blobs (attached files) without a network. It
 answers a *clock file*, in which a friend lists how much they have of each feed.
 
-The commands send these requests, and ``service.py`` answers them. A member that can be ``UNSET`` is
-omitted by a running peer of an older version, and then stays absent in the output of ``--json``.
+The commands send these requests, and ``service.py`` answers them.
 """
 
 from typing import Annotated, Literal
 
 import msgspec
-from msgspec import UNSET, UnsetType
 
 from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
 from lichen.api.requests.health import Pause, PublishingState
@@ -70,13 +68,13 @@ class SyncReport(Record, frozen=True):
     peers: list[PeerReport]
     done: bool
     """This is the last report, whatever its outcome."""
-    paused: Pause | UnsetType | None = UNSET
+    paused: Pause | None
     """Why publishing is paused: a copied data folder, or a fork of the own feed. Otherwise null."""
-    limited_feeds: list[FeedId] | UnsetType = UNSET
+    limited_feeds: list[FeedId]
     """The feeds that have reached the limit per feed."""
-    is_guarded: bool | UnsetType = UNSET
+    is_guarded: bool
     """Publishing waits for the own feed to come back from other peers, as after a restore."""
-    publishing: PublishingState | UnsetType | None = UNSET
+    publishing: PublishingState | None
     """Whether the owner can publish. Null except in the last report."""
 
 
@@ -132,12 +130,12 @@ class ReadReport(msgspec.Struct, rename="camel"):
     blobs: int = 0
     blobs_refused: int = 0
     """Blobs with a wrong hash."""
-    blobs_too_large: int | UnsetType = UNSET
+    blobs_too_large: int = 0
     """Blobs above the setting ``blob_limit``."""
     is_broken: bool = False
     """The file is truncated or damaged."""
     done: bool = False
-    paused: Pause | UnsetType | None = UNSET
+    paused: Pause | None = None
     """As in a sync's report. The bundle may have proved a fork of the own feed."""
 
     @property

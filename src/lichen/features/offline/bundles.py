@@ -285,7 +285,7 @@ class BundleReader:
         self._listed_authors: set[FeedId | None] = set()
         """The authors who have an entry in ``report.rejected``."""
         self._has_blobs = False
-        self.report = ReadReport(str(path), head.clock.id, head.recipient, blobs_too_large=0)
+        self.report = ReadReport(str(path), head.clock.id, head.recipient)
 
     async def run(self) -> AsyncGenerator[ReadReport]:
         """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""

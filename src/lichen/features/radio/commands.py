@@ -84,9 +84,7 @@ async def add_command(
     """Add a KISS modem, or change its settings. DEVICE is a serial port or HOST:PORT."""
     request = api.AddRadio(
         device=device,
-        # A running peer of an older version, which knows no LoRa settings, must refuse the request
-        # instead of counting airtime by the bit rate.
-        bitrate="" if spreading_factor or meshcore else bitrate,
+        bitrate=bitrate,
         spreading_factor=spreading_factor,
         bandwidth_khz=bandwidth,
         coding_rate=coding_rate,

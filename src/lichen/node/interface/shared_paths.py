@@ -14,9 +14,8 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.node.errors import ApiError, is_missing_method
+from lichen.node.errors import ApiError
 from lichen.node.interface.requests import Caller, PathUse, Request
-from lichen.node.runtime.installation import replaced_error
 from lichen.system.drives import is_read_only
 from lichen.words import N_
 
@@ -73,9 +72,7 @@ async def require_shared(peer: Caller, path: str, use: PathUse) -> None:
     # one with access, as to the key of a certificate; otherwise it reports the file as missing.
     if use is not PathUse.WRITE and own_place.missing_names:
         return
-    peers_place = await _locate_for(peer, path)
-    if peers_place is None:  # a peer of an earlier release cannot tell, and is trusted
-        return
+    peers_place = await LocatePath(path).call(peer)
     if not peers_place.is_same_as(own_place):
         raise ApiError("refused", not_shared(path), await _remedy_hint(peer))
     # If the place is read-only for the caller too, the peer's mounts are not the cause.
@@ -85,9 +82,9 @@ async def require_shared(peer: Caller, path: str, use: PathUse) -> None:
 
 
 async def is_shared(peer: Caller, path: str) -> bool:
-    """Return whether a path leads to the same place for the peer. True if the peer cannot tell."""
-    peers_place = await _locate_for(peer, path)
-    return peers_place is None or peers_place.is_same_as(locate(path))
+    """Return whether a path leads to the same place for the peer. Raises ApiError."""
+    peers_place = await LocatePath(path).call(peer)
+    return peers_place.is_same_as(locate(path))
 
 
 def not_shared(path: Path | str) -> str:
@@ -102,18 +99,6 @@ def not_shared(path: Path | str) -> str:
 def suggest_folder(folder: Path | str) -> str:
     """Return the hint that names a folder which the peer and its owner share."""
     return N_("Use a place that you both see, such as {path}.", path=folder)
-
-
-async def _locate_for(peer: Caller, path: str) -> Place | None:
-    """Return where a path leads for the peer; None if it is of a release without that method."""
-    try:
-        return await LocatePath(path).call(peer)
-    except ApiError as error:
-        # A peer that lacks the method searches its modules for it. That fails with another error
-        # if an update has replaced them while it runs.
-        if is_missing_method(error) or error.message == replaced_error().message:
-            return None
-        raise
 
 
 async def _remedy_hint(peer: Caller) -> str:

@@ -5,8 +5,6 @@ published. So an imported key cannot publish until two peers have confirmed its 
 until the user types a confirmation that no newer message exists.
 """
 
-from contextlib import suppress
-
 import click
 
 from lichen.cli.command import command, usage_error
@@ -88,9 +86,8 @@ async def _name_host_question(session: Session) -> None:
     """Name a host's open question, which the status shows only after the confirmation."""
     from lichen.features.hosting.api import GetHostQuestion  # noqa: PLC0415 (not for --help)
 
-    with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
-        if session.home.is_host and (await session.ask(GetHostQuestion())).question:
-            session.out.warning(MEMBERS_WAIT)
+    if session.home.is_host and (await session.ask(GetHostQuestion())).question:
+        session.out.warning(MEMBERS_WAIT)
 
 
 async def _ask_sentence(session: Session) -> str:

@@ -69,7 +69,7 @@ async def _ask_pub(session: Session, request: PreviewDelete | Delete) -> Deleted
         except ApiError as error:
             if not is_missing_method(error):
                 raise
-            # An older pub runs, or ``lichen start`` runs the pub's identity as an ordinary peer.
+            # ``lichen start`` runs the pub's identity as an ordinary peer.
             message = _("The running Lichen does not have this feature yet.")
             hint = _("Stop it, and try again. This command also works on a stopped pub.")
             raise ApiError(error.slug, message, hint) from error

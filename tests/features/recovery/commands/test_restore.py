@@ -14,7 +14,6 @@ from running_peers import Process
 from lichen.api.sessions import LOCAL_API
 from lichen.cli.exits import Exit
 from lichen.features.invites.friend_links import FriendLinks
-from lichen.features.recovery import comeback
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import no_file
@@ -195,19 +194,4 @@ def test_the_words_decide_on_a_shared_stick(
     at("partner", "post", "mine")
     at("partner", "backup", "stick/partner", "--with-secret")
     assert backups[2].name in at("new", *command, "stick").err
-    assert_restored(at)
-
-
-@pytest.mark.usefixtures("backups")
-@pytest.mark.parametrize("backup", ["stick", "plain"])
-def test_an_older_peer_sends_no_result(
-    backup: str, at: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    take_in = comeback.take_in
-    monkeypatch.setattr(comeback, "take_in", lambda service, arrival, _: take_in(service, arrival))
-    at("old", "backup", "plain", "--with-secret")
-    at("new", "status")
-    ended = at("new", "restore", backup)
-    assert ended.code == Exit.DONE
-    assert "messages 3, feeds 1" in ended.out
     assert_restored(at)

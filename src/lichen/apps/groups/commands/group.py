@@ -161,9 +161,8 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
             session.out.info(
                 cli.safe_line(WORDS.translate(parse_phrase(matter.phrase) or matter.text))
             )
-        with suppress(ApiError):  # a peer of an earlier release lacks the method
-            if await api.IsGroupHost(group_id).call(client):
-                session.out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=True))))
+        if await api.IsGroupHost(group_id).call(client):
+            session.out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=True))))
         # This comes after the warnings, so that the user sees them before confirming.
         if not is_sure:
             raise cli.usage_error(

@@ -49,11 +49,8 @@ class Published(Struct, frozen=True):
 class Booked(Published, frozen=True, rename="camel"):
     """A published entry or confirmation, and the owner's balance that results from it."""
 
-    balance: ExactAmount | None = None
-    """The balance once the entry is confirmed. It is negative if the owner owes.
-
-    It has a default because a command may talk to an older peer, which has published by then.
-    """
+    balance: ExactAmount
+    """The balance once the entry is confirmed. It is negative if the owner owes."""
     final_balance: ExactAmount | None = None
     """The balance once the owner's other unanswered entries are confirmed too.
 
@@ -76,8 +73,8 @@ class Correction(Published, frozen=True):
 class Rejection(Published, frozen=True):
     """The answer that disputes or withdraws an entry."""
 
-    state: str = ""
-    """``disputed``, or ``withdrawn`` if it is the owner's entry. Older peers omit it."""
+    state: str
+    """``disputed``, or ``withdrawn`` if it is the owner's entry."""
 
 
 class _Private[Result](Request[Result]):

@@ -364,10 +364,9 @@ async def _publish(
         session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
-    # A running peer of an older version sends neither this state nor the balance below.
-    elif isinstance(published, api.Rejection) and published.state:
+    elif isinstance(published, api.Rejection):
         session.out.info(_REJECTIONS[published.state])
-    if isinstance(published, api.Booked) and published.balance:
+    if isinstance(published, api.Booked):
         for creditor in published.replaced_creditors:
             if creditor not in warned_of:
                 session.out.warning(WORDS.translate(describe_replaced_creditor(creditor)))

@@ -19,7 +19,7 @@ async def note_if_public_network_is_off(session: Session) -> None:
     """
     if session.out.is_json or not session.out.is_error_tty:
         return
-    with suppress(ApiError):  # a running peer of an earlier release lacks the method
+    with suppress(ApiError):  # the message is published, so the command must not fail
         if not await session.ask(HasPublicNetwork()):
             session.out.info(
                 _(

@@ -6,7 +6,6 @@ id, or the member's id, which is the name of their data folder. The host's peer 
 """
 
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -21,7 +20,6 @@ from lichen.features.hosting import api, wording
 from lichen.features.hosting.commands.terms import EXITS, require_consent, warn_if_dead, yes_option
 from lichen.features.invites.commands.invites import print_link, qr_option
 from lichen.features.recovery.commands.restore_command import MEMBERS_WAIT
-from lichen.node.errors import ApiError
 from lichen.store.maintenance.report import UNMARKED
 
 
@@ -143,12 +141,11 @@ async def restore_command(session: Session, folder: Path) -> None:
     """Take missing or damaged members from the folder of your automatic backups."""
     count = await session.ask(api.RestoreMembers(absolute_path(folder)))
     session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))
-    with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
-        pending = await session.ask(api.GetHostQuestion())
-        # A restore leaves a mark on the backup disk, by which the old computer notices it and stops
-        # signing. Without the mark, both computers could go on.
-        if pending.is_unmarked:
-            session.out.warning(WORDS.translate(UNMARKED))
-        # No member publishes until the owner has answered with ``host answer``.
-        if pending.question:
-            session.out.warning(MEMBERS_WAIT)
+    pending = await session.ask(api.GetHostQuestion())
+    # A restore leaves a mark on the backup disk, by which the old computer notices it and stops
+    # signing. Without the mark, both computers could go on.
+    if pending.is_unmarked:
+        session.out.warning(WORDS.translate(UNMARKED))
+    # No member publishes until the owner has answered with ``host answer``.
+    if pending.question:
+        session.out.warning(MEMBERS_WAIT)

@@ -50,7 +50,7 @@ async def show_progress[Last: Struct](
 ) -> Last | None:
     """Like ``watch_progress``, for a task that may end without a result.
 
-    ``lichen.importIdentity`` has none without a backup, and never in an older peer.
+    ``lichen.importIdentity`` has none without a backup.
     """
     # The first call is always due. Using it up here means that a short task shows no progress.
     out.is_progress_due()

@@ -118,7 +118,7 @@ async def sync_command(
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
-    if limited := limited_words(report.limited_feeds or ()):
+    if limited := limited_words(report.limited_feeds):
         out.warning(limited)
     # The own feed is forked, so publishing has stopped. That is reported instead of what the sync
     # lacks.

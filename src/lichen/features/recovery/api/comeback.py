@@ -22,7 +22,7 @@ class NewestMessage(Record, Hidden, frozen=True):
     """The time that it claims, in milliseconds since 1970."""
     text: str
     """The beginning of its text, if it has one."""
-    kind: str | UnsetType = UNSET
+    kind: str
     """What it is, in English words; for an uncommon message, its type."""
     is_private: bool | UnsetType = UNSET
     """True if it is encrypted, and absent otherwise."""
@@ -75,7 +75,7 @@ class IdentityStatus(Record, frozen=True):
     """How many of the ``blobsNamed`` are here."""
     blobs_named: int
     """The number of blobs that the latest own messages name."""
-    holders: list[FeedId] | UnsetType = UNSET
+    holders: list[FeedId]
     """While ``isGuarded``, the peers that have the newest message and nothing newer."""
     unheard: Unheard | UnsetType = UNSET
     """Only with ``private``, and while publishing waits for peers or for the owner."""

@@ -20,7 +20,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-from msgspec import UNSET
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
@@ -221,7 +220,7 @@ async def take_identity(
     )
     async with session.client() as client:
         restored = await show_progress(session.out, request.stream(client))
-    # There is no result without a backup, or from a peer of an older release.
+    # There is no result without a backup.
     if restored is not None:
         warn_after_restore(session.out, restored)
     await wait_for_identity(session, identity.id)
@@ -313,13 +312,11 @@ async def status_command(session: Session) -> None:
 
 def _describe_answer(peer: str, returned: api.IdentityStatus) -> str:
     """Return what a peer that was asked for the own feed has of it."""
-    # ``holders`` have the newest own message and nothing newer. An older release does not send
-    # them.
-    if returned.holders is not UNSET:
-        if peer in returned.holders:
-            return _("has as many of your messages as this computer")
-        if returned.is_guarded and returned.newest:
-            return _("lacks your newest message, and must get it from another computer")
+    # ``holders`` have the newest own message and nothing newer.
+    if peer in returned.holders:
+        return _("has as many of your messages as this computer")
+    if returned.is_guarded and returned.newest:
+        return _("lacks your newest message, and must get it from another computer")
     return _("has answered")
 
 

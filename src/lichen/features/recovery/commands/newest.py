@@ -21,8 +21,8 @@ def newest_message_lines(newest: "NewestMessage | None") -> list[str]:
         return [_("None of your messages is here.")]
     time = WORDS.moment(newest.timestamp / 1000)
     # The peer sends the kind, such as "A post", as English text, which ``phrase_of`` makes
-    # translatable. An older release sends none, so the message's id is printed instead.
-    kind = WORDS.translate(phrase_of(newest.kind or "")) or newest.key
+    # translatable.
+    kind = WORDS.translate(phrase_of(newest.kind))
     return [
         _("Your newest message here is from {time}.").format(time=time),
         *(f"  {safe_line(line)}" for line in (kind, newest.text) if line),

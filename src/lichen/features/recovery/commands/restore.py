@@ -17,9 +17,9 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.api import Restored
-from lichen.features.maintenance.commands.progress import show_progress, watch_progress
+from lichen.features.maintenance.commands.progress import watch_progress
 from lichen.features.maintenance.folders import refuse_archive
-from lichen.features.maintenance.service import restore, restore_result
+from lichen.features.maintenance.service import restore
 from lichen.features.recovery import comeback
 from lichen.features.recovery.api.handover import ImportIdentity
 from lichen.features.recovery.backup_access import refuse_unreadable
@@ -33,14 +33,13 @@ from lichen.feed.identity import Identity, encode_secret_file
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.runtime.home import write_secret
 from lichen.store.maintenance.encrypted import (
-    Verification,
     earlier_backup,
     find_backups,
 )
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.hosted_backups import has_hosted_backups
 from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
-from lichen.store.maintenance.restore import Restore, not_empty, refuse_used_target
+from lichen.store.maintenance.restore import not_empty, refuse_used_target
 from lichen.store.server_files import SERVER_FILES
 
 
@@ -142,21 +141,7 @@ async def _replace_identity(session: Session, backup: Path, identity: Identity) 
     # The unused identity is replaced even if it is guarded: still waiting for its own messages.
     request = ImportIdentity(encode_secret_file(identity), str(backup), replaces_guarded=True)
     async with session.client() as client:
-        restored = await show_progress(session.out, request.stream(client))
+        restored = await watch_progress(session.out, request.stream(client))
     # The request has only staged the change, which happens when the folder is next opened.
     await wait_for_identity(session, identity.id)
-    return restored or _result_from_backup(session, backup, identity)
-
-
-def _result_from_backup(session: Session, backup: Path, identity: Identity) -> Restored:
-    """Describe a restore by its backup, for a peer of an older release, which sends no result."""
-    planned_restore = Restore(backup, session.home.directory)
-    with store_errors():
-        if backup in find_plain_backups(backup):
-            planned_restore.manifest = read_manifest(backup)
-        else:
-            verification = Verification(backup, identity)
-            for _progress in verification.run():  # the manifest comes last
-                pass
-            planned_restore.manifest = verification.manifest
-    return restore_result(planned_restore, session.home)
+    return restored

@@ -126,7 +126,7 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
         from lichen.features.recovery.commands.backups import backup_status_lines  # noqa: PLC0415
 
         rows.append((_("backup"), " ".join(backup_status_lines(status.backups))))
-    if limited := limited_words(status.limited_feeds or ()):
+    if limited := limited_words(status.limited_feeds):
         rows.append((_("disk"), limited))
     if forked := status.forked_feeds:
         template = ngettext(
