@@ -348,6 +348,7 @@ def record(**members: Any) -> dict[str, Any]:
         "unaudited": 0,
         "cut": 0,
         "done": False,
+        "paused": None,
         **members,
     }
 

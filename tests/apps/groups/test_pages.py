@@ -328,13 +328,13 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
     async def scene(site: Any) -> None:
         anna = member(1)
         bert = member(2)
+        roots = []
         for inviter, text in ((anna, "from anna"), (bert, "from bert")):
             inviter.invite(site.own)
-            inviter.say(text)
+            roots.append(inviter.say(text))
             await join(site, inviter)
         assert count_in(await site.get("/people")) == 2
-        line = (await site.get(f"{path_of(bert)}.json")).json()["chat"]["lines"][-1]
-        await site.get(f"{path_of(bert)}/thread/{segment_of(line['post']['thread'])}")
+        await site.get(f"{path_of(bert)}/thread/{segment_of(roots[1])}")
         assert count_in(await site.get("/people")) == 1
         page = (await site.get("/groups")).text
         assert page.index("from anna") < page.index("from bert")

@@ -10,13 +10,14 @@ from lichen.features.migration import api
 from lichen.node.values import to_json
 
 COUNTS = ("read", "accepted", "duplicates", "forks", "refused", "unaudited", "cut")
-OF_OLDER_PEER = {
+OF_FILE = {
     **dict.fromkeys(COUNTS, 1),
     "rejected": [{"reason": "gap", "author": "@a", "sequence": 0, "line": 2}],
     "done": True,
+    "paused": None,
 }
 OF_FOLDER = {
-    **OF_OLDER_PEER,
+    **OF_FILE,
     **dict.fromkeys(("percent", "skipped", "blobs", "damagedBlobs", "addresses"), 0),
     "rejected": [{"reason": "not JSON", "byte": 0}],
     "step": "blobs",
@@ -25,7 +26,7 @@ OF_FOLDER = {
 }
 
 
-@pytest.mark.parametrize("record", [OF_OLDER_PEER, {**OF_OLDER_PEER, "paused": None}, OF_FOLDER])
+@pytest.mark.parametrize("record", [OF_FILE, OF_FOLDER])
 def test_a_report_neither_gains_nor_loses_members(record: Any) -> None:
     class Peer:
         async def source(self, _name: str, *_args: Any) -> AsyncIterator[Any]:
