@@ -10,8 +10,8 @@ which the owner has read. The query ``before`` asks for an earlier page.
 """
 
 import asyncio
-from collections.abc import Awaitable, Collection, Iterable
-from typing import Self, cast
+from collections.abc import Awaitable, Collection
+from typing import cast
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -27,40 +27,27 @@ from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.service import prepare
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Answer, Sent, Visit, query_number
-from lichen.text.chat import chat_words
 
 
 class Draft(msgspec.Struct, frozen=True):
-    """An unsent text with the people it is for, as the list of chats and the JSON forms have it."""
+    """An unsent text, as the list of chats shows it."""
 
-    word: str
-    """The random id of the form in which the text was typed."""
     others: tuple[FeedId, ...]
-    text: str
-    answers: MsgId | None = None
-    """The message that the draft replies to."""
-    since: int = 0
-    """The owner's last sequence when the form was first shown. A sent copy would come after it."""
-    saved_ms: float = 0.0
-
-    @classmethod
-    def of(cls, draft: FormDraft, others: Iterable[FeedId]) -> Self:
-        """Return the draft of a form for these people."""
-        return cls(draft.word, (*others,), draft.text, draft.answers, draft.since, draft.saved_ms)
-
-    @property
-    def excerpt(self) -> str:
-        """Return the start of the text, for the list of chats."""
-        return chat_words(self.text)
+    """The people whom it is for."""
+    excerpt: str
+    saved_ms: float
 
 
 def drafts_of(peer: Peer) -> list[Draft]:
     """Return all drafts, the most recently saved first."""
-    drafts = (Draft.of(saved, _people_of(saved)) for saved in saved_drafts(peer, "private"))
+    drafts = (
+        Draft((*_people_of(saved),), saved.excerpt, saved.saved_ms)
+        for saved in saved_drafts(peer, "private")
+    )
     return [draft for draft in drafts if draft.others]
 
 
