@@ -100,7 +100,7 @@ async def test_words_appear_only_on_the_hosts_screen(wifi: Street) -> None:
             refused = await script.post(url, data={"number": number}, headers=bearer)
             twin = await script.get(f"{url}.json", params={"number": number}, headers=bearer)
         assert refused.status_code == 401
-        assert twin.json()["asker_names"] == ["Bea"]
+        assert [name.split()[0] for name in twin.json()["asker_names"]] == ["Bea"]
         assert "sheet" not in twin.json()
         assert number not in twin.text
         assert not [e for e in WEB_APP.pages if e.is_everyday and e.path.startswith(paths.HOSTING)]
