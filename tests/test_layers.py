@@ -16,7 +16,7 @@ ALLOWED = {
     ("cli.tree", "program"),
     ("cli.tree", "features"),
     ("cli.tree", "apps"),
-    # The SDK offers the framework for commands, and one released name of a feature.
+    # The SDK offers the framework for commands, and one name of a feature.
     ("sdk.cli", "cli"),
     ("sdk.__init__", "features"),
     # Autostart entries run ``python -m lichen.cli.background``, in a process of its own.

@@ -43,7 +43,7 @@ def test_from_no_room_to_friends(
         expect(page.get_by_alt_text("QR code")).to_be_visible()
         audit_page(page)
         link = page.get_by_label("Link", exact=True).input_value()
-        long = page.get_by_label("Long link").input_value()
+        long = host.peer.call("invite.list")[0]["link"]
         with page.expect_download() as download:
             page.get_by_role("link", name="Save as a file").click()
 

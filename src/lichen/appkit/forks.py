@@ -23,9 +23,9 @@ if TYPE_CHECKING:  # commands use the sentences, and must not load the peer
 
 REACH_AGAIN = N_(
     "Tell them in another way. On a computer of their own, they can block and remove you in "
-    "private, unblock you and restart Lichen. Otherwise you have to move to a new identity."
+    "private, and then unblock you. Otherwise you have to move to a new identity."
 )
-"""The advice for the author of a forked feed. A reader with Lichen 0.4.0 needs the restart."""
+"""The advice for the author of a forked feed."""
 _FETCH_AGAIN = N_(
     "Ask them in another way whether they still write with this identity. If so, block and remove "
     "them in private, and then unblock them. That fetches their messages again, except those of "

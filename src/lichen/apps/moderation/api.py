@@ -129,7 +129,7 @@ class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     handed_over: list[CircleName]
     """The shared circles whose steward the owner was earlier.
 
-    Lichen 0.3 withholds their minutes from the other after a public block.
+    A public block can keep their minutes from the other on a new computer.
     """
     cut_off: list[FeedId]
     """The people hosted by one of the two, whom a public block cuts off from the other."""

@@ -146,7 +146,7 @@ async def publish_push(
 async def publish_echo(peer: Peer, mirror: Mirror, refs: Refs, members: Content) -> None:
     """Publish an *echo*: the state after a change of the team, for older programs.
 
-    git-ssb and Lichen 0.4.0 do not understand the change, but follow an ordinary push. Hold
+    git-ssb does not understand the change, but follows an ordinary push. Hold
     ``push_lock``. Raises ApiError.
     """
     with bare.disk_errors():

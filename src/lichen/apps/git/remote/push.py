@@ -77,7 +77,7 @@ class Push(msgspec.Struct):
     is_echo: bool = False
     """The owner makes the push with a change of the team, to restate the leavers' refs after it.
 
-    It is for git-ssb and Lichen 0.4.0, which do not understand the change. See ``team/echo.py``.
+    It is for git-ssb, which does not understand the change. See ``team/echo.py``.
     """
 
 

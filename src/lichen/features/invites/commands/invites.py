@@ -295,7 +295,7 @@ async def create_command(
     it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
 
     Through a Lichen room it is a short https link, whose page explains Lichen. You confirm whoever
-    uses it, with lichen invite confirm. Older versions of Lichen need --long.
+    uses it, with lichen invite confirm.
 
     After lichen reach, the ssb: link contains the addresses of this computer, and needs no room.
     """
