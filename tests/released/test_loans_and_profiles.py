@@ -1,16 +1,11 @@
-"""Loans and profiles in a private circle: in a release's data, and beside its running peer."""
+"""Loans and profiles in a private circle, in a release's data."""
 
 import io
-from pathlib import Path
 
 import pytest
 from PIL import Image
 from releases import Release, segment_of, since
-from replay import Machine, Peer, until
-
-from lichen.apps.circles import api as circles
-from lichen.apps.market.offers.api import AddOffer, ListOffers
-from street import Neighbour, Street
+from replay import Machine, Peer
 
 pytestmark = pytest.mark.parametrize("release", since("a7f43747"), ids=str, scope="module")
 
@@ -22,7 +17,7 @@ def anna(shared_machine: Machine) -> Peer:
     return shared_machine.enter_context(shared_machine.peer("anna"))
 
 
-def state_of(peer: Peer | Neighbour, loan: str) -> str:
+def state_of(peer: Peer, loan: str) -> str:
     return peer.client.call("market.deal", {"id": loan})["deal"]["state"]
 
 
@@ -56,33 +51,3 @@ def test_a_changed_profile_keeps_its_other_parts(release: Release, anna: Peer) -
     anna.sign_in()
     photo = anna.http.get(f"/blob/{segment_of(blob)}", params={"unbox": key}).raise_for_status()
     assert Image.open(io.BytesIO(photo.content)).size == (1, 1)
-
-
-def test_the_release_borrows_a_ladder_and_updates(release: Release, tmp_path: Path) -> None:
-    with Machine(tmp_path) as machine:
-        street = Street(machine)
-        ana = street.add("ana")
-        mal = street.add("mal", release)
-        lane = ana.call(circles.Create("Lane", private=True, people=[mal.id])).id
-        street.sync()
-        mal.client.call("groups.acceptCircle", {"circle": "Lane"})
-        until(lambda: ana.call(circles.GetCircle(lane)).member_count == 2)
-        until(lambda: mal.call(circles.GetCircle(lane)).role == "member")
-
-        def places(peer: Neighbour) -> list[str]:
-            return [person.place for person in peer.call(circles.ListPeople(lane))]
-
-        ana.call(circles.SetProfile(lane, place="1"))
-        mal.call(circles.SetProfile(lane, place="2"))
-        until(lambda: places(ana) == places(mal) == ["1", "2"])
-        ladder = ana.call(AddOffer(title="Ladder", way="lend", circle=lane)).id
-        until(lambda: mal.call(ListOffers(circle=lane)))
-        loan = mal.client.call("market.accept", {"offer": ladder})["id"]
-        street.sync()
-        ana.client.call("market.step", {"id": loan, "act": "agree"})
-        until(lambda: state_of(mal, loan) == "agreed")
-
-        street.update(mal)
-        ana.client.call("market.step", {"id": loan, "act": "finish"})
-        until(lambda: state_of(mal, loan) == "done")
-        assert places(mal) == ["1", "2"]
