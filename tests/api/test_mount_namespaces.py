@@ -26,7 +26,7 @@ from lichen.node.runtime.home import Home
 
 sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("js", "released")]
 
-from harness.releases import Release
+from harness import last_release
 from working import Work, lichen_environment
 
 pytestmark = pytest.mark.needs("root")
@@ -199,8 +199,10 @@ def test_git_names_the_cause_if_the_data_folder_is_mounted_elsewhere(
 def test_a_peer_of_the_last_release_still_makes_backups(
     start_unit: StartUnit, tmp_path: Path
 ) -> None:
-    code = Release("f7ebb7a9").unpack_code(tmp_path)
+    code = last_release.unpack(tmp_path)
     start_unit(PYTHONPATH=os.pathsep.join((str(code), os.environ["PYTHONPATH"])))
+    status = run_command(tmp_path / "Ana", "status", "--json")
+    assert json.loads(status.stdout)["version"].endswith(last_release.VERSION_MARK)
     backed_up = run_command(tmp_path / "Ana", "backup", str(tmp_path / "backups/new"))
     assert backed_up.returncode == 0, backed_up.stderr
     assert (tmp_path / "backups/new/log.db").exists()

@@ -2,12 +2,11 @@
 
 Ana is the steward. Ben has no JavaScript. Cy uses the keyboard, and is away for three weeks. Dee is
 Ana's friend, and has the public network on.
-Eli runs the release d883760c, and Mal is removed; these two act through the API.
+Eli joins by a friend link, and Mal is removed; these two act through the API.
 ``pytest -s`` prints the taps and words of each task, as ``phones.py`` counts them.
 """
 
 import datetime as dt
-import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -18,7 +17,6 @@ from lichen_room import LichenRoom
 from peers import wait_until
 from phones import Phone
 from playwright.sync_api import expect
-from releases import Release
 from scenes import befriend
 
 from lichen.apps.circles.app import CHECK_S
@@ -89,12 +87,7 @@ class Street:
         class Peer(WebPeer):
             program = (str(Path(__file__).with_name("shifted_peer.py")), str(self.clock))
 
-        release = Release("d883760c").unpack_code(folder)
-        self.eli = start(
-            Peer,
-            within=("env", f"PYTHONPATH={release}:{os.environ['PYTHONPATH']}"),
-            serving=("--host", "127.0.0.1", "--no-lan", "--no-web"),
-        )
+        self.eli = start(Peer, serving=("--host", "127.0.0.1", "--no-lan", "--no-web"))
         self.mal = start(Peer)
         self.ana = Phone(open_window(start(Peer)))
         self.ben = Phone(open_window(start(Peer), java_script_enabled=False))
@@ -174,7 +167,6 @@ class Street:
         self.welcome(dee.peer)
 
     def eli_joins_by_a_friend_link(self) -> None:
-        assert "pin" not in self.eli.call("manifest")["circles"], "this is not the release"
         give_name(self.eli, "Eli")
         invite = self.ana.peer.call("invite.friend", {"circle": STREET, "shareHistory": True})
         self.eli.call("lichen.join", invite["link"], True)
@@ -303,9 +295,7 @@ class Street:
         self.sync()
         for peer in self.online:
             assert result(peer, LADDER) == ("checked", [3, 1, 0, 0])
-            # The release cannot check the answers from before a date was added.
-            state = "reported" if peer is self.eli else "checked"
-            assert result(peer, PARTY) == (state, [2, 4, 1, 0])
+            assert result(peer, PARTY) == ("checked", [2, 4, 1, 0])
 
     def the_best_date_becomes_the_party(self) -> None:
         ana = self.ana
@@ -340,10 +330,6 @@ class Street:
         ana.audit()
         ana.follow("Remove for good")
         self.online.remove(self.mal)
-        expect(ana.main.locator(".notice", has_text="Eli")).to_be_visible()
-        self.eli.stop()
-        self.eli._within = ()  # he updates, for which the new key has waited
-        self.eli.start()
         ana.sees("The circle got a new key.")
         ana.follow(STREET)
         ana.act("Pin a notice")

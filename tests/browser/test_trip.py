@@ -1,11 +1,10 @@
 """Ten friends type the 33 rows of a Splitwise export into Lichen, and pay each other back.
 
-Ana, Ben and Hugo have laptops, and Ana hosts the phones of the others. Hugo runs 0.5.0 until the
-trip is over. The expected balances are the export's own last row, which Lichen never reads here.
+Ana, Ben and Hugo have laptops, and Ana hosts the phones of the others. The expected balances are
+the export's own last row, which Lichen never reads here.
 """
 
 import csv
-import os
 import random
 import re
 from collections.abc import Iterable
@@ -18,17 +17,15 @@ import pytest
 from local_sites import SLOW_MS, join, open_site
 from peers import wait_until
 from playwright.sync_api import Browser, Locator, Page, expect
-from releases import Release
 from scenes import befriend
 
 from lichen.apps.market.paths import expenses_path
 from lichen.sdk.web import segment_of
-from windows import NARROW, MakeWebPeer, WebPeer, deliver, new_context
+from windows import NARROW, MakeWebPeer, deliver, new_context
 
 pytestmark = pytest.mark.unix("Windows cannot host")
 
 EXPORT = Path(__file__).parents[1] / "apps" / "market" / "expenses" / "exports" / "trip.csv"
-WITHOUT_EXPENSES = Release("f7ebb7a9")
 PHONE_OWNERS = ("Chloé", "Dev", "Emma", "Femi", "Greta", "Ines", "Jonas")
 
 
@@ -67,15 +64,6 @@ def read_export() -> tuple[list[Row], dict[str, Decimal]]:
     return rows, by_name(total_line)
 
 
-class OldLaptop(WebPeer):
-    """A peer that runs the code which ``within`` selects, until it is updated."""
-
-    def update(self) -> None:
-        self.stop()
-        self._within = ()
-        self.start()
-
-
 class Friend(NamedTuple):
     feed: str
     page: Page
@@ -111,10 +99,7 @@ class Trip:
         self._browser = browser
         self._stack = stack
         self.script_errors: list[str] = []
-        old_code = f"{WITHOUT_EXPENSES.unpack_code(folder)}:{os.environ.get('PYTHONPATH', '')}"
-        self.ana, self.ben = start(), start()
-        self.hugo = start(OldLaptop, within=("env", f"PYTHONPATH={old_code}"))
-        assert "expenses" not in str(self.hugo.call("manifest"))
+        self.ana, self.ben, self.hugo = start(), start(), start()
         self.laptops = {"Ana": self.ana, "Ben": self.ben, "Hugo": self.hugo}
         self.friends: dict[str, Friend] = {}
         for name, peer in self.laptops.items():
@@ -123,7 +108,6 @@ class Trip:
             self.friends[name].page.goto(peer.link())
         self.circle = self._found_circle()
         self.expenses = expenses_path(self.circle)
-        self.account = self._split_a_bill_in_an_account()
         self.site = open_site(self.ana, "trip", folder, stack)
         self.poster = self.ana.call("poster.make", self.circle)["host_link"]
         for name in PHONE_OWNERS:
@@ -153,16 +137,6 @@ class Trip:
             guest.call("groups.acceptCircle", {"circle": "Snow"})
         wait_until(lambda: self.hugo.call("circles.get", circle)["memberCount"] == 3)
         return circle
-
-    def _split_a_bill_in_an_account(self) -> str:
-        """Let Ana owe Hugo 15 EUR in the way of 0.5.0, and return the account."""
-        request = {"amount": "30 EUR", "note": "Map", "circle": self.circle}
-        people = [self.hugo.feed, self.ana.feed]
-        account = self.hugo.call("market.accounts.split", request | {"people": people})["account"]
-        ana = self.friends["Ana"]
-        ana.go(f"/circles/{segment_of(self.circle)}")
-        ana.press(ana.page.get_by_role("button", name="Agree"))
-        return str(account)
 
     def open_form(self, name: str) -> Friend:
         """Open the form for a bill, once that person's peer knows everybody's present key."""
@@ -255,20 +229,6 @@ class Trip:
         page.get_by_role("link", name="Chats").first.wait_for(timeout=SLOW_MS)
         self._add_phone(name, page)
 
-    def check_old_laptop(self, latest: Row) -> None:
-        """Check that 0.5.0 names the latest bill without an amount, and keeps its account."""
-        hugo = self.friends["Hugo"]
-        hugo.go(f"/circles/{segment_of(self.circle)}")
-        hugo.press(hugo.page.locator("main a[href^='/groups/']").first)
-        hugo.sees(f"New in Expenses: {latest.note}. Update Lichen to see it.")
-        posts = hugo.page.get_by_role("article").filter(has_text="New in Expenses")
-        assert not re.search(r"EUR|€|\d[.,]\d\d", " ".join(posts.all_inner_texts()))
-        hugo.go(f"/market/accounts/{segment_of(self.account)}")
-        hugo.sees("You are owed 15 EUR")
-        assert [account["id"] for account in self.hugo.call("market.accounts.list")] == [
-            self.account
-        ]
-
     def check_balances(self, expected: dict[str, Decimal]) -> None:
         """Wait until these people's overviews show these balances."""
         for name, balance in expected.items():
@@ -317,17 +277,6 @@ class Trip:
                 )
 
 
-def balances_without(absent: str, rows: list[Row]) -> dict[str, Decimal]:
-    """Return the others' balances if nothing counts that one person paid or shares."""
-    balances = {name: Decimal(0) for name in rows[0].changes if name != absent}
-    for row in rows:
-        for name, share in row.shares.items():
-            if absent not in (name, row.payer):
-                balances[name] -= share
-                balances[row.payer] += share
-    return balances
-
-
 @pytest.mark.timeout(600)
 def test_ten_friends_enter_their_trip_and_end_at_zero(
     browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
@@ -340,19 +289,10 @@ def test_ten_friends_enter_their_trip_and_end_at_zero(
     with ExitStack() as stack:
         trip = Trip(browser, make_web_peer, tmp_path, stack)
         trip.enter(others[:4])
-        trip.check_old_laptop(others[3])
         trip.enter_while_apart(fuel, bakeries)
-        trip.check_old_laptop(fuel)
         trip.enter(others[4:15])
         trip.give_new_key("Chloé")
         trip.enter(others[15:])
-        trip.check_old_laptop(others[-1])
-
-        trip.check_balances(balances_without("Hugo", rows))
-        for name in totals.keys() - {"Hugo"}:
-            trip.friends[name].sees("Shares with Hugo do not count yet")
-        trip.hugo.update()
-        trip.hugo.connect(trip.ana.address)
         trip.check_balances(totals)
 
         trip.leave("Jonas")

@@ -9,7 +9,6 @@ import json
 import os
 import socket
 import sqlite3
-import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -21,15 +20,11 @@ from networks import INTERFACE, Machine, ip, network
 from peers import wait_until
 
 from lichen.node.invites.pending_circles import APPLICATIONS
+from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.wire.beeps import DATAGRAM_BYTES, PORT
-
-sys.path.append(str(Path(__file__).parent.parent / "released" / "harness"))
-
-from releases import Release
 
 AT_HOME = ("--host", "127.0.0.1", "--no-web", "--no-pubs")
 DEFAULTS = ("--no-web", "--no-pubs")
-RELEASED = Release("f7ebb7a9")
 BROADCAST = "10.77.0.255"
 ELSEWHERE = "10.88.0.1"
 """An address on another subnet, which gets no copy of a beep."""
@@ -38,14 +33,10 @@ ELSEWHERE = "10.88.0.1"
 class Laptop(LichenPeer):
     """A peer that can be carried to another machine."""
 
-    def start_on(self, machine: Machine, *options: str, source: Path | None = None) -> Laptop:
-        """Start anew. ``source`` is the code of a release to run instead of the current one."""
+    def start_on(self, machine: Machine, *options: str) -> Laptop:
         self.stop()
         self.host = machine.host
         self._within = machine.within
-        if source is not None:
-            path = f"{os.environ['PYTHONPATH']}{os.pathsep}{source}"
-            self._within = (*machine.within, "env", f"PYTHONPATH={path}")
         self.serving = options
         return self.start()
 
@@ -71,9 +62,6 @@ class Laptops:
         self.stack.callback(lambda: print(f"--- {name} printed:\n{laptop.printed[-3000:]}"))
         self.stack.callback(laptop.kill)
         return laptop
-
-    def released_source(self) -> Path:
-        return RELEASED.unpack_code(self.folder)
 
 
 @pytest.fixture
@@ -118,17 +106,22 @@ def broadcast(machine: Machine, datagrams: list[bytes], sender: str = "") -> Non
             sock.sendto(data, (BROADCAST, PORT))
 
 
+def predate_beeps(laptop: Laptop) -> None:
+    """Make a stopped laptop's folder like one that was created before beeps were the default."""
+    with closing(sqlite3.connect(laptop.home / "local.db")) as db, db:
+        assert db.execute("DELETE FROM settings WHERE name = ?", (BEEPS_BY_DEFAULT,)).rowcount == 1
+
+
 def test_silent_peers_send_nothing_and_beeps_name_nobody(laptops: Laptops) -> None:
     machines = laptops.stack.enter_context(network(6))
-    source = laptops.released_source()
     ana, hidden, off, proxied, older, loner = (
         laptops.make(name) for name in ("ana", "hidden", "off", "proxied", "older", "loner")
     )
-    for laptop in (ana, hidden, off, proxied):
+    for laptop in (ana, hidden, off, proxied, older):
         laptop.start_on(machines[0], *AT_HOME)
-    older.start_on(machines[0], *AT_HOME, source=source)
     form_circle(ana, hidden, off, proxied, older)
     hidden.command("lan", "quiet")
+    predate_beeps(older)
 
     with capture(*machines) as packets:
         hidden.start_on(machines[1], *DEFAULTS)
@@ -209,28 +202,22 @@ def assert_finds_nobody(laptop: Laptop, machine: Machine, *others: Laptop) -> No
         assert ports <= {PORT}, "like any stranger, it gets only copies of beeps"
 
 
-def test_a_released_member_loses_nothing_and_a_removed_one_finds_nobody(laptops: Laptops) -> None:
-    machines = laptops.stack.enter_context(network(4))
-    source = laptops.released_source()
+def test_members_meet_without_their_steward_and_a_removed_one_finds_nobody(
+    laptops: Laptops,
+) -> None:
+    machines = laptops.stack.enter_context(network(3))
     ana, ben, cleo = (
         laptops.make(name).start_on(machines[0], *AT_HOME) for name in ("ana", "ben", "cleo")
     )
-    dan = laptops.make("dan").start_on(machines[0], *AT_HOME, source=source)
-    form_circle(ana, ben, cleo, dan)
+    form_circle(ana, ben, cleo)
 
     ben.start_on(machines[1], *DEFAULTS)
     cleo.start_on(machines[2], *DEFAULTS).say("Ana is away")
     wait_until(lambda: ben.has_read("Ana is away"))
-    dan.start_on(machines[3], *DEFAULTS, source=source)
-    assert "choice" not in dan.call("lichen.lan"), "this is not the release"
-    dan.connect(ben.address.replace("127.0.0.1", ben.host))
-    dan.say("I have not updated")
-    wait_until(lambda: dan.has_read("Ana is away") and cleo.has_read("I have not updated"))
 
-    dan.stop()
     cleo.stop()
     ana.start_on(machines[0], *DEFAULTS)
-    wait_until(lambda: ana.has_read("I have not updated"))
+    wait_until(lambda: ana.has_read("Ana is away"))
     ana.command("circle remove", "mill", cleo.feed, "--for-good", "--yes")
     wait_until(lambda: cleo.feed not in ben.members())
     assert_finds_nobody(cleo, machines[2], ana, ben)

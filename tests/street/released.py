@@ -1,4 +1,4 @@
-"""The computer of a member who runs release 0.3.0. It is on only for one command at a time.
+"""The computer of a member who runs the last release. It is on for one command at a time.
 
 The commands run in another process, and the street's clock skips nothing meanwhile.
 """
@@ -8,7 +8,6 @@ import json
 import os
 import subprocess
 import sys
-import tarfile
 import time
 from pathlib import Path
 from typing import Any
@@ -18,10 +17,12 @@ from computers import Computer
 from lichen.feed.identity import Identity
 from lichen.node.runtime.home import Home, load_identity
 
+HARNESS = Path(__file__).parents[1] / "released" / "harness"
+sys.path.append(str(HARNESS))
+
+import last_release  # noqa: E402 (found by the path above)
+
 NAME = "oli"
-TESTS = Path(__file__).parents[1]
-PROGRAM = TESTS / "released/b76538dc/program.tar.xz"
-"""Lichen 0.3.0."""
 SETTINGS = {"host": "127.0.0.1", "lan": "off", "pubs": "false"}
 _real_time = time.time
 
@@ -39,21 +40,22 @@ class ReleasedPeer:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._home = folder / "home"
-        with tarfile.open(PROGRAM) as archive:
-            archive.extractall(folder)
-        paths = [folder / "src", TESTS / "support/startup"]
+        folder.mkdir(parents=True, exist_ok=True)
         variables = os.environ | {
-            "PYTHONPATH": os.pathsep.join(map(str, paths)),
+            "PYTHONPATH": str(HARNESS.parents[1] / "support" / "startup"),
             "HOME": str(folder),
             "LICHEN_HOME": str(self._home),
             "RELEASED_SHIFT_S": str(time.time() - _real_time()),
         }
-        command = [sys.executable, str(TESTS / "released/harness/launcher.py"), "shell"]
+        variables = last_release.select(variables, folder)
+        command = [sys.executable, str(HARNESS / "launcher.py"), "shell"]
         pipe = subprocess.PIPE
         self._shell = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=variables, text=True)
 
     async def set_up(self) -> Identity:
         """Keep the peer on loopback, and return its new identity."""
+        (about,) = await self.run("version")
+        assert about["version"].endswith(last_release.VERSION_MARK), "this is not the release"
         for name, value in SETTINGS.items():
             await self.run("config", "set", name, value)
         await self.run("name", "me", NAME.title())
