@@ -17,6 +17,7 @@ HOSTS = {
     "0.3.0": f"lichen[hosting] @ {GIT}@b76538dc",
     "0.4.0": f"lichen[hosting] @ {GIT}@a7f43747",
     "0.5.0": f"lichen[hosting] @ {GIT}@f7ebb7a9",
+    "0.6.0": f"lichen[hosting] @ {GIT}@f2fa3fa72",
 }
 """The releases that can host, and what installs each."""
 DOMAIN = "street.example"

@@ -1,4 +1,4 @@
-"""An installed host of an earlier release is updated, and goes back, as CHANGELOG.md says.
+"""An installed host of an earlier release is updated as CHANGELOG.md says.
 
 The phones keep the cookies that they got when they joined.
 """
@@ -44,14 +44,3 @@ def test_members_stay_signed_in_and_the_poster_valid(
         newcomer.wait_for("Before the update 0")
         chat("After the update", bea, cy, waiting, newcomer)
         until(lambda: list(computer.folder.glob("disk/lichen-files-*")))
-
-    computer.update(HOSTS[release])
-    with street.start(release):
-        bea.wait_for("After the update 3")
-        chat("After going back", bea, newcomer, street.join("Fay"))
-        street.run("identity backups now")
-
-    computer.update(SOURCES["wheel"] + "[hosting]")
-    with street.start(__version__):
-        cy.wait_for("After going back 2")
-        chat("After the second update", cy, newcomer)

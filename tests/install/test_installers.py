@@ -20,6 +20,7 @@ RELEASES = {
     "b76538dc": "0.3.0",
     "a7f43747": "0.4.0",
     "f7ebb7a9": "0.5.0",
+    "f2fa3fa72": "0.6.0",
 }
 WRITTEN = {
     "73e2bf9": [("post TEXT", "log")],
@@ -38,6 +39,9 @@ WRITTEN = {
         ("market have TEXT --way lend --circle Before", "market nearby --circle Before"),
     ],
     "f7ebb7a9": [("git create TEXT --circle Before", "git list")],
+    "f2fa3fa72": [
+        ("market bill create 30EUR TEXT --circle Before", "market bill list --circle Before")
+    ],
 }
 """For what each release added, a command that stores a text and one that shows it.
 
