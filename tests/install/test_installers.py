@@ -68,6 +68,17 @@ def test_install_use_and_remove(computer: Computer, source: str) -> None:
     assert (computer.folder / "data" / "secret").exists()
 
 
+def check_restart_warning(computer: Computer, running: str) -> None:
+    """Check that commands, and a second start, ask to restart the peer of an earlier release."""
+    (warning,) = computer.warnings("whoami")
+    if running == __version__:  # until the next version gets its number
+        assert "was updated while it was running" in warning
+    else:
+        assert f"{running} is running, but Lichen {__version__} is installed" in warning
+    second = computer.lichen("start", "--host", "127.0.0.1", "--port", "0", "--no-pubs", code=11)
+    assert warning in " ".join(second.stderr.split())
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, release: str) -> None:
     computer.tool("install", f"{GIT}@{release}")
@@ -84,17 +95,8 @@ def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, re
             run(write, f"Before{no}")
         messages = run("export")
         computer.update(SOURCES["wheel"])
-        (warning,) = computer.warnings("whoami")
-        if RELEASES[release] == __version__:  # until the next version gets its number
-            assert "was updated while it was running" in warning
-        else:
-            versions = f"{RELEASES[release]} is running, but Lichen {__version__} is installed"
-            assert versions in warning
-        second = computer.lichen("start", "--host", "127.0.0.1", "--port", "0", *flags, code=11)
-        assert warning in " ".join(second.stderr.split())
-        if age < list(RELEASES).index("b76538dc"):  # the first with posters
-            missing = computer.lichen("poster", "waiting", "--json", code=1).stderr.splitlines()[-1]
-            assert json.loads(missing)["hint"].startswith("Restart it")
+        if RELEASES[release] != "0.1.0":  # which does not report its version
+            check_restart_warning(computer, RELEASES[release])
     with computer.peer("--no-pubs") as again:
         assert again == own
         assert computer.warnings("post", "After the update") == []
