@@ -7,10 +7,8 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from copy import copy
-from itertools import product
 from typing import Any
 
 import forking
@@ -129,20 +127,6 @@ class Street:
             until(lambda peer=peer: peer.call("circles.get", circle)["memberCount"] > len(members))
         self.sync()
         return circle
-
-    @contextmanager
-    def apart(self, *some: Neighbour) -> Iterator[None]:
-        """Cut some peers off from the others, between two syncs."""
-        self.sync()
-        for inside, outside in product(some, {*self.peers} - {*some}):
-            inside.call("gossip.disconnect", outside.address)
-            outside.call("gossip.disconnect", inside.address)
-        try:
-            yield
-        finally:
-            for peer in some:
-                self._connect(peer)
-        self.sync()
 
     def _connect(self, peer: Neighbour) -> None:
         for other in self.peers:
