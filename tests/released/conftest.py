@@ -4,11 +4,10 @@ from pathlib import Path
 
 import pytest
 
-sys.path.append(str(Path(__file__).parent / "harness"))
-pytest.register_assert_rewrite("stories")
+sys.path += [str(Path(__file__).parent / "harness"), str(Path(__file__).parents[1] / "browser")]
 
-from releases import RELEASES, Release  # noqa: E402 (found by the path above)
-from replay import Machine  # noqa: E402
+from releases import RELEASES, Release
+from replay import Machine
 
 
 @pytest.fixture(scope="module", params=RELEASES, ids=str)

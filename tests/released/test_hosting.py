@@ -55,6 +55,17 @@ def admit(release: Release, host: Peer, name: str) -> str:
     return request["feed"]
 
 
+def test_the_host_has_its_terms_poster_and_members(release: Release, host: Peer) -> None:
+    ids = release.ids
+    status = host.call("lichen.hosting")
+    assert (status["membersMax"], status["quotaBytes"]) == (20, 50_000_000)
+    assert [poster["link"] for poster in status["posters"]] == [ids["poster_link"]]
+    members = {member["feed"]: member for member in host.call("lichen.hostedMembers")}
+    saved = [members[ids[name]] for name in ("ida", "jon", "kim", "lou")]
+    assert [member["name"] for member in saved] == ["Ida", "Jon", "Kim", "Lou"]
+    assert [member["hasWords"] for member in saved] == [True, False, False, False]
+
+
 @pytest.mark.parametrize(("name", "other"), [("ida", "jon"), ("jon", "ida")])
 def test_a_member_reads_and_writes_with_the_saved_cookie(
     release: Release, host: Peer, phones: dict[str, Phone], name: str, other: str

@@ -89,5 +89,10 @@ def test_after_a_move_a_phone_writes_with_its_cookie(release: Release, machine: 
     assert_has_photos(release, phone)
     assert result_of(phone, ids["items"]["ida-journal"]) == "done"
     phone.read(ids["street_chat"], {"text": "After the move"})
-    (new,) = until(lambda: [*host.client.feed(ids["ida"], after=ids["street_clock"][ids["ida"]])])
-    assert until(lambda: host.client.get(new.key, private=True).content)["text"] == "After the move"
+
+    def new_texts() -> list[str]:
+        messages = [*host.client.feed(ids["ida"], after=ids["street_clock"][ids["ida"]])]
+        contents = [host.client.get(message.key, private=True).content for message in messages]
+        return [content["text"] for content in contents if "text" in content]
+
+    assert until(new_texts) == ["After the move"]

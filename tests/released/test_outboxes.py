@@ -23,7 +23,9 @@ def test_the_owner_publishes_nothing_twice(release: Release, machine: Machine) -
         anna.sign_in()
         repeat_items(anna.http, release.ids["items"]["anna"])
         published = anna.published_after(release.ids["clock"][anna.id])
-    assert [content["text"] for content in published] == ["Lost on the way"]
+    # The first message after an update also tells the circle what the peer can read.
+    others = [content for content in published if "reads" not in content]
+    assert [content["text"] for content in others] == ["Lost on the way"]
 
 
 def test_a_hosted_member_publishes_nothing_twice(release: Release, machine: Machine) -> None:
@@ -36,9 +38,8 @@ def test_a_hosted_member_publishes_nothing_twice(release: Release, machine: Mach
 
     def new_texts() -> list[str]:
         messages = [*host.client.feed(ids["ida"], after=ids["street_clock"][ids["ida"]])]
-        return [
-            host.client.get(message.key, private=True).content.get("text") for message in messages
-        ]
+        contents = [host.client.get(message.key, private=True).content for message in messages]
+        return [content.get("text") for content in contents if "reads" not in content]
 
     until(lambda: "Lost on the way" in new_texts())
     assert new_texts() == ["Lost on the way"]

@@ -10,6 +10,7 @@ from ports import reserve_port
 from replay import Machine, Peer, browser_at, until
 
 DOMAIN = "street.example"
+ORIGIN = f"https://{DOMAIN}"
 ADDRESS = f"--domain {DOMAIN} --behind-proxy --listen-port {SITE_PORT}"
 """The options of ``lichen host start``."""
 
@@ -31,17 +32,12 @@ def start_host(machine: Machine, home: str) -> Peer:
 
 
 class Phone:
-    """A browser without JavaScript. ``cookie`` has the form of the request header.
+    """A browser without JavaScript. ``cookie`` has the form of the request header."""
 
-    With ``wifi_port`` it visits the Wi-Fi address, which has no proxy.
-    """
-
-    def __init__(self, machine: Machine, cookie: str = "", wifi_port: int = 0) -> None:
+    def __init__(self, machine: Machine, cookie: str = "") -> None:
         self._cookies = dict(pair.split("=", 1) for pair in cookie.split("; ") if pair)
-        self._host = f"127.0.0.1:{wifi_port}" if wifi_port else DOMAIN
-        self._origin = f"https://{self._host}"
         proxied = f"http://127.0.0.1:{machine.environment['RELEASED_SITE_PORT']}"
-        self._browser = machine.enter_context(browser_at(self._origin if wifi_port else proxied))
+        self._browser = machine.enter_context(browser_at(proxied))
 
     @property
     def cookie(self) -> str:
@@ -51,9 +47,9 @@ class Phone:
         self, method: str, link: str, headers: dict[str, str] | None = None, **body: Any
     ) -> httpx.Response:
         """Send one request to a link or a path of the site."""
-        path = link.removeprefix(self._origin)
+        path = link.removeprefix(ORIGIN)
         assert re.match("/(?!/)", path), f"{link} leads to another site"
-        own = {"host": self._host, "origin": self._origin, "cookie": self.cookie}
+        own = {"host": DOMAIN, "origin": ORIGIN, "cookie": self.cookie}
         response = self._browser.request(method, path, headers=own | (headers or {}), **body)
         for header in response.headers.get_list("set-cookie"):
             name, _, value = header.partition(";")[0].partition("=")

@@ -3,18 +3,16 @@
     launcher.py run ARGUMENTS...   one command
     launcher.py shell              a command for each line of JSON on standard input
 
-``RELEASED_SHIFT_S`` is added to the clock. Routes are appended to the file ``RELEASED_ROUTES``.
+``RELEASED_SHIFT_S`` is added to the clock.
 """
 
 import json
 import os
-import re
 import socket
 import sys
 import tempfile
 import time
 from contextlib import chdir
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, patch
@@ -43,47 +41,14 @@ def replace_port(saved: int, port: int) -> None:
     socket.socket.bind = bind
 
 
-def use_loopback_as_wifi(*, is_router_known: bool) -> None:
-    """Give the computer one local network, on which its address is that of loopback."""
-    from lichen.features.hosting import networks  # noqa: PLC0415 (since a7f43747)
-
-    if is_router_known:
-        wifi = networks.LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")
-    else:
-        wifi = networks.LocalNetwork("127.0.0.1", "", route="lo 127.0.0.0/8 127.0.0.2")
-    networks.find_networks = lambda: [wifi]
-
-
-def resolve_local_names() -> None:
-    """Let ``NAME.localhost`` lead to loopback. Some systems would ask a name server."""
-    real = socket.getaddrinfo
-
-    def look_up(host: Any, *args: Any, **kwargs: Any) -> Any:
-        return real("127.0.0.1" if str(host).endswith(".localhost") else host, *args, **kwargs)
-
-    socket.getaddrinfo = look_up
-
-
 def withhold_update() -> None:
     """Keep the peer from telling circles that it has updated, which would shift every sequence."""
-    if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
-        patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
-
-
-def withhold_reads() -> None:
-    """Keep ``reads: 3`` from preceding a message to a group, which would shift every sequence."""
-    if find_spec("lichen.feed.shared_expenses"):
-        patch("lichen.node.interface.circles.Circles._due_reads", lambda *_: []).start()
+    patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
 
 
 def withhold_additions() -> None:
-    """Leave out a founder's second message and the new kinds of item in Activity.
-
-    They would shift sequences and lists, so that the rest could not be compared exactly.
-    """
-    if not (find_spec("lichen.appkit") and find_spec("lichen.appkit.mention_news")):
-        return
-    from lichen.apps.activity import updates  # noqa: PLC0415 (since a7f43747)
+    """Leave the newer kinds of item out of Activity, where they would shift lists and counts."""
+    from lichen.apps.activity import updates  # noqa: PLC0415 (after the clock is shifted)
     from lichen.apps.gatherings import news  # noqa: PLC0415
 
     ask_apps = updates._ask_apps
@@ -99,35 +64,11 @@ def withhold_additions() -> None:
     news._concerns_owner = lambda peer, gathering, *more: (
         gathering.poll and concerns_owner(peer, gathering, *more)
     )
-    patch("lichen.apps.circles.membership.actions._say_what_founder_reads", AsyncMock()).start()
 
 
 def withhold_repositories() -> None:
     """Leave the news of repositories out of Activity, where they would shift lists and counts."""
-    if find_spec("lichen.apps.git.news"):
-        patch("lichen.apps.git.app._news", AsyncMock(return_value=[])).start()
-
-
-def withhold_copies() -> None:
-    """Keep the peer from repeating edits for Poncho Wonky, which would shift every sequence."""
-    if find_spec("lichen.feed.foreign"):
-        patch("lichen.apps.social.publish.fits", lambda *_: False).start()
-
-
-def record_routes(file: Path) -> None:
-    from starlette.routing import Router  # noqa: PLC0415 (only servers need it)
-
-    create = Router.__init__
-    lines = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-
-    def record(router: Router, *args: Any, **kwargs: Any) -> None:
-        create(router, *args, **kwargs)
-        for route in router.routes:
-            path = re.sub(r"\{\w+", "{", route.path)  # the name of a parameter is in no address
-            methods = getattr(route, "methods", None) or ()
-            os.write(lines, "".join(f"{method} {path}\n" for method in methods).encode())
-
-    Router.__init__ = record
+    patch("lichen.apps.git.app._news", AsyncMock(return_value=[])).start()
 
 
 def run(arguments: list[str]) -> int:
@@ -174,19 +115,10 @@ if __name__ == "__main__":
         replace_port(DEVICES_PORT, 0)
     if "RELEASED_SITE_PORT" in os.environ:
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
-    if "RELEASED_WIFI" in os.environ:
-        use_loopback_as_wifi(is_router_known=os.environ["RELEASED_WIFI"] != "unknown router")
-    if "RELEASED_LOCAL_NAMES" in os.environ:
-        resolve_local_names()
     if "RELEASED_NO_REPOSITORIES" in os.environ:
         withhold_repositories()
     if "RELEASED_NO_ADDITIONS" in os.environ:
         withhold_additions()
-    if "RELEASED_NO_READS" in os.environ:
-        withhold_reads()
     if "RELEASED_NO_UPDATE" in os.environ:
         withhold_update()
-        withhold_copies()
-    if "RELEASED_ROUTES" in os.environ:
-        record_routes(Path(os.environ["RELEASED_ROUTES"]))
     sys.exit(run(sys.argv[2:]) if sys.argv[1] == "run" else shell())

@@ -2,9 +2,7 @@
 
 import gzip
 import json
-import os
 import tarfile
-import tempfile
 from contextlib import closing
 from dataclasses import dataclass
 from functools import cached_property
@@ -38,26 +36,6 @@ class Release:
             archive.extractall(folder)
         return folder
 
-    def unpack_code(self, folder: Path) -> Path:
-        """Unpack the release's program and pages, once, and return the entry for ``PYTHONPATH``.
-
-        With that entry first, any Python of these tests runs the release as ``-m lichen``.
-        Compiling a release takes seconds, so the tests of a run share one copy. ``folder`` is used
-        where they share nothing: see ``support/reuse.py``.
-        """
-        checkout = Path(os.getenv("TESTS_REUSED", folder), self.commit)
-        if not checkout.exists():
-            checkout.parent.mkdir(parents=True, exist_ok=True)
-            unpacked = self.unpack("program", Path(tempfile.mkdtemp(dir=checkout.parent)))
-            if (self.folder / "site.tar.xz").exists():
-                self.unpack("site", unpacked)
-            try:
-                unpacked.rename(checkout)
-            except OSError:
-                if not checkout.exists():  # otherwise another process was quicker
-                    raise
-        return checkout / "src"
-
     def label(self, question: list[Any]) -> str:
         """Return a question as it is written in the recorder, with ``$name`` for an id."""
         label = " ".join(part if isinstance(part, str) else json.dumps(part) for part in question)
@@ -73,6 +51,7 @@ RELEASES = (
     Release("b76538dc"),
     Release("a7f43747"),
     Release("f7ebb7a9"),
+    Release("f2fa3fa7"),
 )
 """The oldest is first."""
 
@@ -90,19 +69,6 @@ def mark_as_original(home: Path) -> None:
             " WHERE name = 'origin'",
             (str((home / "origin").stat().st_ino),),
         )
-
-
-def public_names(file: Path) -> dict[str, set[str]]:
-    """Return the members of each name in a ``public.txt``; the empty one stands for a call."""
-    names = {}
-    members = set()
-    for line in file.read_text("utf-8").splitlines():
-        name, bracket, _ = line.partition("(")
-        if name.startswith(" "):
-            members.add(name.strip())
-        else:
-            members = names[":".join(name.rsplit(".", 1))] = {""} if bracket else set()
-    return names
 
 
 def segment_of(key: str) -> str:

@@ -29,8 +29,6 @@ WRITTEN_S = 1_780_308_000
 LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0")
 PEER = ("start", *LOOPBACK, "--no-lan", "--no-pubs")
 WAIT_S_MAX = 120
-READING = ("reads", "pages", "read commands")
-"""The groups of questions that share a peer. Each other group gets fresh data."""
 
 
 def without_progress(items: Any) -> Any:
@@ -49,18 +47,17 @@ def parse_lines(text: str) -> Any:
 class Machine(ExitStack):
     """Runs commands in a folder, with a clock that starts some time after the data was written.
 
-    Apps can be installed into ``installed``. What the machine has started ends with its block.
+    What the machine has started ends with its block.
     """
 
     def __init__(self, folder: Path, later_s: float = 3600) -> None:
         super().__init__()
         self.folder = folder
-        self.installed = folder / "installed"
         scripts = os.getenv("FORKED_SCRIPTS", Path(sys.executable).parent)
         self.environment = {
             **fixed_at_start(os.environ),
             "PATH": f"{scripts}{os.pathsep}{os.environ['PATH']}",
-            "PYTHONPATH": os.pathsep.join(map(str, [STARTUP, HARNESS, self.installed])),
+            "PYTHONPATH": os.pathsep.join(map(str, [STARTUP, HARNESS])),
             "HOME": str(folder),
             "TZ": "UTC",
             "OPENBLAS_NUM_THREADS": "1",  # idle threads of numpy use CPU time
@@ -83,7 +80,6 @@ class Machine(ExitStack):
             self._repo_with_proposal = release.ids["almanac"]
         else:
             self.environment["RELEASED_NO_REPOSITORIES"] = "1"
-        self.environment["RELEASED_NO_READS"] = "1"
         if release not in since("a7f43747"):
             self.environment["RELEASED_NO_ADDITIONS"] = "1"
         if release not in since("b76538dc"):
@@ -146,8 +142,8 @@ class Machine(ExitStack):
     @contextmanager
     def server(self, home: str, *arguments: str) -> Iterator[Server]:
         """Run a peer, a room or a pub until the block ends."""
-        routes, output = (self.folder / f"{home}.{end}" for end in ("routes", "output"))
-        variables = {"LICHEN_HOME": str(self.folder / home), "RELEASED_ROUTES": str(routes)}
+        output = self.folder / f"{home}.output"
+        variables = {"LICHEN_HOME": str(self.folder / home)}
         command = [HARNESS / "launcher.py", "run", *arguments, "--json"]
         with output.open("w") as file, self.process(*command, stdout=file, **variables) as process:
             started: dict[str, Any] = {}
@@ -206,10 +202,6 @@ class Server:
         self.started = started
         self.http = http
 
-    def routes(self) -> list[str]:
-        self.http.get("/-/health")  # the routes exist once a request was answered
-        return sorted({*(self.machine.folder / f"{self.home}.routes").read_text().splitlines()})
-
 
 class Peer(Server):
     def __init__(self, server: Server, client: blocking.Client) -> None:
@@ -253,45 +245,14 @@ class Peer(Server):
             self.wait_for_views()
         return [self.client.get(key, private=True).content for key in keys]
 
-    def answer_page(self, path: str, token: str) -> dict[str, Any]:
-        response = self.http.get(path, headers={"authorization": f"Bearer {token}"})
-        is_json = response.headers.get("content-type", "").startswith("application/json")
-        body = response.json() if is_json else response.text
-        if response.is_error and is_json and "error" in body:
-            return {"status": response.status_code, **body}
-        return {"status": response.status_code, "data": body}
-
-    def answer(self, group: str, question: Sequence[Any]) -> dict[str, Any]:
-        """Ask a question of ``answers.json.gz``. The last word of its group says how."""
-        kind = group.rpartition(" ")[2]
-        if kind == "commands":
-            return self.machine.command(self.home, question)
-        ask = {"pages": self.answer_page, "reads": self.answer_call, "writes": self.answer_write}
-        return ask[kind](*question)
-
-    def probe(self, ids: dict[str, Any], **form: str) -> Any:
-        """Ask the app in ``probe/``, after ``sign_in``."""
-        self.call("probe.remember", ids)
-        response = self.http.post("/probe", data=form, files={"upload": ("a.txt", b"a")})
-        return response.raise_for_status().json()
-
-
-def register_app(folder: Path, package: str) -> None:
-    """Write the metadata that an installer leaves for an app."""
-    metadata = folder / f"{package}-1.0.dist-info"
-    metadata.mkdir(parents=True)
-    (metadata / "METADATA").write_text(f"Metadata-Version: 2.1\nName: {package}\nVersion: 1.0\n")
-    (metadata / "entry_points.txt").write_text(f"[lichen.apps]\n{package} = {package}\n")
-
 
 def ask_server(machine: Machine, kind: str, questions: dict[str, Any]) -> dict[str, Any]:
-    """Start the saved room or pub; return its id, its routes and its answers."""
+    """Start the saved room or pub; return its id and its answers."""
     with machine.server(kind, kind, "start", *LOOPBACK) as server:
         commands = [machine.command(kind, words) for words in questions["commands"]]
         responses = {path: server.http.get(path) for path in questions["pages"]}
         return {
             "started": server.started,
-            "routes": dict.fromkeys(server.routes(), True),
             "commands": dict(zip(map(" ".join, questions["commands"]), commands, strict=True)),
             "pages": {
                 path: {"status": response.status_code}

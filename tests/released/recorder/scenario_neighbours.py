@@ -1,4 +1,4 @@
-"""The scenario of b76538dc, with loans, profiles, maintainers, outboxes and a host's journal."""
+"""Adds loans, profiles, maintainers, outboxes and a host's journal."""
 
 import html
 import re
@@ -6,11 +6,11 @@ from typing import Any
 
 import hosted_phone
 import outbox_items
-import scenario_b76538dc as earlier
+import scenario_host as earlier
 from hosted_phone import Phone
 from releases import mark_as_original, segment_of
 from replay import Peer, until
-from scenario_385b0c59 import PICTURE
+from scenario_apps import PICTURE
 
 from lichen.features.hosting.journal.file import JournalFile
 from lichen.node.runtime.home import Home, load_identity

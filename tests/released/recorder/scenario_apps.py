@@ -265,7 +265,7 @@ class Scenario:
         self.run(anna, "config set verify all")
         self.run(anna, "config set metered true")
         port = anna.started["addresses"][0].split("~")[0].rpartition(":")[2]
-        self.run(anna, f"invite friend --note Welcome --address 127.0.0.1:{port}")
+        self.run(anna, f"invite create --note Welcome --address 127.0.0.1:{port}")
         self.ids["link"] = self.run(anna, "invite list")["id"]
         anna.sign_in()
         anna.http.post("/draft", data={"text": "Half a thought"}).raise_for_status()
@@ -303,5 +303,5 @@ class Scenario:
         self.machine.outputs(
             "anna",
             ["backup", "backup", "--with-secret"],
-            ["bundle", "make", "bundle", "--clock", "clock"],
+            ["bundle", "create", "bundle", "--clock", "clock"],
         )

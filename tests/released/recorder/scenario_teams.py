@@ -1,10 +1,10 @@
-"""The scenario of a7f43747, with bills, a circle's repository, kept pages and an adopted pub."""
+"""Adds bills, a circle's repository, kept pages and an adopted pub."""
 
 from functools import partial
 
 import kept_copy
 import paired_phone
-import scenario_a7f43747 as earlier
+import scenario_neighbours as earlier
 from hosted_phone import Phone
 from replay import LOOPBACK, Peer, until
 

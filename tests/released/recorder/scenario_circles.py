@@ -1,11 +1,11 @@
-"""The scenario of 385b0c59, with circles, chats, shares, a move, devices, backups and radio."""
+"""Adds circles, chats, shares, a move, devices, backups and radio."""
 
 import os
 import shutil
 from contextlib import closing
 
 import paired_phone
-import scenario_385b0c59 as earlier
+import scenario_apps as earlier
 from launcher import DEVICES_PORT
 from mock_air import Air
 from releases import mark_as_original
@@ -110,8 +110,10 @@ class Scenario(earlier.Scenario):
         do(ben, "groups.accept", group=anna.call("circles.get", self.ids["house"])["group"])
         do(ben, "circles.join", circle="$house")
         until(lambda: anna.call("circles.get", self.ids["house"])["memberCount"] == 2)
-        self.run(anna, "gathering new Dinner --circle {house} --start 2026-06-12T19:00 --zone UTC")
-        self.run(anna, "market account new '50 EUR' --circle {house} --name Kitchen")
+        self.run(
+            anna, "gathering create Dinner --circle {house} --start 2026-06-12T19:00 --zone UTC"
+        )
+        self.run(anna, "market account create '50 EUR' --circle {house} --name Kitchen")
 
     def questions(self) -> None:
         anna = self.anna
@@ -215,7 +217,7 @@ class Scenario(earlier.Scenario):
             self.run(anna, "devices pair")
             number, self.ids[name] = paired_phone.enter_code(anna, name)
             self.run(anna, f"devices confirm {number}")
-        self.run(anna, "devices revoke sold_phone")
+        self.run(anna, "devices remove sold_phone")
         modem = "--bitrate 1200 --duty 1 --call N0CALL-7 --baud 9600 --keying-ms 300"
         self.run(anna, f"radio add /dev/no-such-modem {modem}")
         self.run(anna, "radio allow --yes")

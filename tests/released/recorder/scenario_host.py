@@ -1,11 +1,11 @@
-"""The scenario of d883760c, with a changed key, more kinds of circles, and a host with a poster."""
+"""Adds a changed key, more kinds of circles, and a host with a poster."""
 
 import base64
 import re
 from typing import Any
 
 import hosted_phone
-import scenario_d883760c as earlier
+import scenario_circles as earlier
 from hosted_phone import Phone
 from releases import segment_of
 from replay import Peer, until

@@ -1,1 +1,0 @@
-"""An installed app that examines the objects which a running peer gives to apps."""
