@@ -6,21 +6,15 @@ from typing import Any
 
 from saved_answers import ANY, AT_LEAST, TYPES
 
-MACHINE_KEYS = frozenset(
-    {"version", "freeBytes", "free_bytes", "used", "packs", "indexes", "zones", "drives"}
-)
-"""Values that are the same in each run here, but not on another machine or in the next version."""
-WORDING_KEYS = {"error": ("message", "hint"), "check": ("words", "remedy", "verdict", "phrases")}
-"""Sentences for people in an error and in a finding of ``lichen doctor``."""
 TYPE_ONLY = (
     # Texts for people.
-    r"\.(program|phrases?|advice|explanation)$|\.(paused|links\[\])\.words$",
+    r"\.(phrases?|advice|explanation)$",
     # Sizes that SQLite decides.
     r"\.(unusedBytes|disk_bytes)$|storage.* -> \.\w+(\[\])?\.bytes$",
-    # What the machine has installed.
-    r"\.autostart$",
+    # What the machine has installed, and how full its disk is.
+    r"\.(autostart|freeBytes|used)$",
 )
-"""Patterns for ``question -> path``: further values on which the runs agree only here and now."""
+"""Patterns for ``question -> path``: values on which the runs agree only here and now."""
 
 _is_type_only = re.compile("|".join(TYPE_ONLY)).search
 _is_unordered = re.compile(r"^(blobs\.ls|lichen\.listBlobs) |\.features$").search
@@ -33,15 +27,17 @@ def stable(values: Sequence[Any], path: str) -> Any:
     kind = TYPES[type(values[0])]
     if any(TYPES[type(answer)] != kind for answer in values):
         return ANY
-    if path.rpartition(".")[2] in MACHINE_KEYS or _is_type_only(path):
+    if _is_type_only(path):
         return kind
     if isinstance(first, dict):
         names = [name for name in first if all(name in answer for answer in values)]
         common = {
             name: stable([answer[name] for answer in values], f"{path}.{name}") for name in names
         }
-        for mark in first.keys() & WORDING_KEYS:
-            common |= {name: TYPES[type(first[name])] for name in first.keys() & WORDING_KEYS[mark]}
+        if "error" in first:  # its wording may change
+            common |= {
+                name: TYPES[type(first[name])] for name in first.keys() & {"message", "hint"}
+            }
         return common
     if isinstance(first, list) and len(set(map(len, values))) == 1:
         items = [stable(column, f"{path}[]") for column in zip(*values, strict=True)]
