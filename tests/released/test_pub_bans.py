@@ -62,21 +62,21 @@ def _contacts_after_start(machine: Machine, home: str, ids: dict[str, Any]) -> d
 
 
 def _run_sql(database: Path, sql: str) -> None:
-    """Change a database as a release would, which recorded no unpublished changes."""
+    """Change a database as 0.5.0 would, which recorded no unpublished changes."""
     with closing(apsw.Connection(str(database))) as db:
         db.execute(sql)
 
 
-@pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+@pytest.mark.parametrize("release", [Release("f7ebb7a9")], ids=str)
 def test_a_removal_just_before_the_upgrade_is_published(release: Release, machine: Machine) -> None:
     _run_sql(machine.folder / "old-pub" / "pub.db", "DELETE FROM members")
     contacts = _contacts_after_start(machine, "old-pub", release.ids)
     assert contacts == {release.ids["station"]: False}
 
 
-@pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+@pytest.mark.parametrize("release", [Release("f7ebb7a9")], ids=str)
 def test_an_old_copy_of_the_database_undoes_nothing(release: Release, machine: Machine) -> None:
-    """The release's backups lack ``pub.db``, and a copy of that file lacks its newest rows."""
+    """The backups of 0.5.0 lack ``pub.db``, and a copy of that file lacks its newest rows."""
     ids = release.ids
     copy = (machine.folder / "old-pub" / "pub.db").rename(machine.folder / "pub.db")
     _run_sql(copy, "DELETE FROM members; DELETE FROM bans WHERE comment = 'Noise'")
