@@ -33,6 +33,9 @@ from lichen.store.store import Binding, Store
 from lichen.store.views import deferral
 from lichen.store.views.engine import FoldEngine
 
+pytestmark = pytest.mark.slow
+
+
 ROOM = 1.05
 MESSAGES = 4_000
 FOLDING = {"statements": 3.24, "rows": 3.6, "bytes": 238}

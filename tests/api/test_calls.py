@@ -18,6 +18,9 @@ from lichen.node.runtime import limits
 from lichen.wire.events import CallKind, EndCall, OpenCall
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Until = Callable[..., Any]

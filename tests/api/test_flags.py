@@ -22,6 +22,9 @@ from lichen.node.interface.processes import HAS_SHELL
 from lichen.rooms.requests import Delete
 from lichen.sdk import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 METHODS = methods_of(all_apps())
 SIGNING = publishers.PUBLISHING | {"git.who"}
 LENIENT_MAX = 120

@@ -14,6 +14,9 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import EXIT_CODES, ApiError
 from lichen.wire.packets import missing_method
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 POST = {"type": "post", "text": "hello"}

@@ -29,7 +29,7 @@ sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("js", 
 from harness import last_release
 from working import Work, lichen_environment
 
-pytestmark = pytest.mark.needs("root")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("root")]
 
 # PrivateTmp, ProtectHome, ProtectSystem=strict and StateDirectory. Remounting with "bind" changes
 # only this namespace.

@@ -17,6 +17,9 @@ from lichen.features.https.api import SiteAddress
 from lichen.node.interface.requests import PathUse, path_use_of, paths_in
 from lichen.system import mounts
 
+pytestmark = pytest.mark.slow
+
+
 PACKAGE = Path(lichen.__file__).parent
 READ, WRITE, RUN = PathUse
 PATHS = {

@@ -14,6 +14,8 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime import receipts
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _short_quiet(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,6 +13,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime import limits
 from lichen.wire.events import CallKind, EndCall, ItemsReceived, OpenCall
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Until = Callable[..., Any]

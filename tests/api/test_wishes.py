@@ -15,6 +15,9 @@ from lichen.library import CallError, connect
 from lichen.node.runtime.automatic import automatic
 from lichen.sdk import ApiError, Peer, Request, finish, method_table
 
+pytestmark = pytest.mark.slow
+
+
 OTHERS = """
 activity.dismissRequests activity.hook activity.list activity.markRead activity.notifyChat
 activity.openRequest activity.requests activity.threads add backlinks.read blobs.attach

@@ -15,6 +15,9 @@ from lichen.sdk import N_, App, Composer, Kind
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import Page, Shown, Visit, circle_parts, message_at, segment_of
 
+pytestmark = pytest.mark.slow
+
+
 TEMPLATES = {
     "parts.html": '{% extends "web/layout.html" %}{% block page %}'
     "{% for part in parts %}{% include part.template %}{% endfor %}{% endblock %}",

@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
+
 FILES = {
     "commands.py": """
 from lichen.cli.app import Commands

@@ -36,6 +36,9 @@ from lichen.sdk import ApiError, Circle, MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 EVENTS = ("replaced", "continued", "rivalled", "left", "removed")
 """The methods of ``Street`` that make up a history."""
 IMPOSSIBLE = {("left", "left"), ("left", "removed"), ("removed", "left"), ("removed", "removed")}

@@ -14,6 +14,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.apps import left_out_of, run_app_work
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 GERMAN = {"accept-language": "de"}
 

@@ -20,6 +20,9 @@ from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 EVENTS = ["replaced", "left", "removed", "continued", "split"]
 """A deputy has ``continued`` the circle; after ``split``, an ordinary member has."""
 PAIRS = [

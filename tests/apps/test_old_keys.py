@@ -19,6 +19,9 @@ from lichen.sdk import ApiError, App
 from lichen.sdk.testing import Response, peers
 from lichen.sdk.web import Answer, Moved, Page, Visit, segment_of
 
+pytestmark = pytest.mark.slow
+
+
 SECRET = "Door code 4711"
 WARNING = "Whoever has the old key can read this."
 QUESTION = "Send this to an old identity?"

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
@@ -10,6 +11,9 @@ from village import Person, bring
 
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = "<img src=x onerror=alert(1)>{detail}" + "W" * 20
 DESKTOP = """window.told = [];

@@ -25,7 +25,7 @@ from hosted_street import launch, sees
 from own_screen import Screen, form_circle
 from peers import wait_until
 
-pytestmark = pytest.mark.needs("root", "router", "whole-chromium")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "router", "whole-chromium")]
 
 WEB_PORT = 8990
 

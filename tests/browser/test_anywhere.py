@@ -1,11 +1,15 @@
 """The page on which a founder sets a public address, and tries it with a phone."""
 
 import httpx
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 from ports import HOST, reserve_port
 
 from windows import NARROW, MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 NAME = "mill-lane.tail1234.ts.net"
 

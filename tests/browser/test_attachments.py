@@ -14,6 +14,9 @@ from recordings import PLACE, mp4
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
+pytestmark = pytest.mark.slow
+
+
 TO_DROP = """([name, type, data]) => {
   const bytes = Uint8Array.from(atob(data), (sign) => sign.charCodeAt(0));
   const moved = new DataTransfer();

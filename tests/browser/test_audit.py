@@ -5,6 +5,9 @@ from audit import audit_page
 
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
+
 FAULTS = (
     "text.style.color = '#ccc'",
     "text.parentElement.style.background = '#444'",

@@ -3,6 +3,7 @@
 import os
 import signal
 
+import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Page, Route, expect
@@ -10,6 +11,9 @@ from village import Person
 
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
+
+pytestmark = pytest.mark.slow
+
 
 NOTE_PROGRESS = """import(document.querySelector("link[href$='/reach.js']").href)
   .then((reach) => reach.noteProgress())"""

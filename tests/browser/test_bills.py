@@ -1,5 +1,6 @@
 """A bill between two phones: the payer's without scripts, the neighbour's with them."""
 
+import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Page, expect
@@ -7,6 +8,9 @@ from scenes import befriend
 
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, deliver
+
+pytestmark = pytest.mark.slow
+
 
 ODD = '"><b>x](y)' + "W" * 60
 

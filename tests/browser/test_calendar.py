@@ -1,9 +1,12 @@
 """Picking dates in the calendar, and their preview."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_dates_are_picked_and_previewed(

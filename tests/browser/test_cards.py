@@ -9,6 +9,8 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_card_in_a_chat_stays_under_the_finger(
     open_window: OpenWindow, make_web_peer: MakeWebPeer

@@ -1,10 +1,13 @@
 """An open chat follows the steward's hiding, and shows a hidden message on request."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_an_open_chat_hides_and_shows(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:

@@ -2,12 +2,15 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_phone_finds_words_photos_and_files(

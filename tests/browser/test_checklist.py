@@ -1,9 +1,12 @@
 """Home's line of notices and the checklist, by keyboard and with an audit."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_warning_is_put_off_and_stays_in_the_checklist(

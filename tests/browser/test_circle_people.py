@@ -2,11 +2,14 @@
 
 from pathlib import Path
 
+import pytest
 from phones import Phone
 from PIL import Image
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_member_adds_a_photo_and_is_found(

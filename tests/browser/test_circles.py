@@ -4,11 +4,15 @@
 audits here are of states that both lack.
 """
 
+import pytest
 from phones import Phone
 from playwright.sync_api import Locator, expect
 from scenes import befriend
 
 from windows import MakeWebPeer, OpenWindow, deliver
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 REASON = "Add a reason to your answer"

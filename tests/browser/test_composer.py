@@ -2,12 +2,16 @@
 
 import json
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
 
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>'
 

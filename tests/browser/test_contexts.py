@@ -1,9 +1,12 @@
 """A reused browser context keeps no state of an earlier window, and reaches no other host."""
 
+import pytest
 from contexts import Contexts
 from playwright.sync_api import Browser
 
 from windows import MakeWebPeer, OpenWindow, Window
+
+pytestmark = pytest.mark.slow
 
 
 def test_cookies_storage_and_clock_are_not_inherited(

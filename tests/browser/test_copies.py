@@ -1,10 +1,13 @@
 """Each of the owner's messages shows who has it, and that updates live."""
 
+import pytest
 from playwright.sync_api import Request, expect
 from scenes import befriend
 
 from lichen.apps.private.pages.paths import path_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_count_grows_on_an_open_page(

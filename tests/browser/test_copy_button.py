@@ -1,8 +1,12 @@
 """The button that copies a link or key (``data-copy`` in meeting.js)."""
 
+import pytest
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 SELECTED_TEXT = "(field) => field.value.slice(field.selectionStart, field.selectionEnd)"
 

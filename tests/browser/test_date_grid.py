@@ -10,6 +10,9 @@ from playwright.sync_api import Page, Route, expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, Window
 
+pytestmark = pytest.mark.slow
+
+
 # Like a tap in Safari, this leaves the focus where it is.
 TAP_YES = """(indexes) => {
   for (const index of indexes) document.querySelector(`[name=date-${index}][value=yes]`).click();

@@ -11,6 +11,9 @@ from reader_terminals import DOCS, Terminals, blocks_of
 
 from windows import new_context
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["browser"]
 
 GUIDE = "guides/demo.md"

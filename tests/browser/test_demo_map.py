@@ -21,6 +21,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.home import Home
 from windows import NARROW, confined_context
 
+pytestmark = pytest.mark.slow
+
+
 SCENE_MS = 120_000
 CLIPPED_LABELS = """(texts) => texts.filter((text) => {
   const { left, right, top, bottom } = text.getBoundingClientRect();

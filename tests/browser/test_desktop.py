@@ -11,6 +11,8 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.autostart import entry_for
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
 
 def test_the_menu_a_link_and_quitting(
     make_web_peer: MakeWebPeer,

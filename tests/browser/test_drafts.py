@@ -10,6 +10,9 @@ from village import Person, bring
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
+pytestmark = pytest.mark.slow
+
+
 STRIP = "[data-peer]"
 SLOW_LOCKS = """{
   const request = navigator.locks.request.bind(navigator.locks);

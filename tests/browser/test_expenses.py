@@ -17,6 +17,9 @@ from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 
+pytestmark = pytest.mark.slow
+
+
 NAMES = ("Ana", "Bea" + "W" * 60, "Cy" + "W" * 60)
 LONG_NOTE = '"><b>x' + "W" * 90
 LARGEST = "999,999,998.99"

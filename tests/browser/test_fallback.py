@@ -11,6 +11,9 @@ from playwright.sync_api import Route, expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 HANDLER = "document.addEventListener('submit', %s, true);"
 SWALLOWS = "(event) => { event.preventDefault(); event.stopPropagation(); absent(); }"
 

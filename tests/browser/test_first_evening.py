@@ -28,7 +28,7 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 from hosted_street import audit, launch, sees
 from networks import Machine, network
 
-pytestmark = pytest.mark.needs("root", "pebble", "whole-chromium")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "pebble", "whole-chromium")]
 
 PROJECT = Path(__file__).parent.parent.parent
 DOMAIN = "mill-lane.example.org"

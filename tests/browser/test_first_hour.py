@@ -1,9 +1,13 @@
 """A newcomer mistypes an address, meets somebody, and reads the guide from right to left."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>'
 

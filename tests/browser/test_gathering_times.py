@@ -1,9 +1,12 @@
 """The times of a gathering, typed in words or chosen in the calendar."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_typed_time_is_confirmed_and_the_calendar_moves_it(

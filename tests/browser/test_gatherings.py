@@ -3,6 +3,7 @@
 import time
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from PIL import Image
 from playwright.sync_api import Page, Route, expect
@@ -10,6 +11,9 @@ from scenes import befriend
 
 from lichen.sdk.web import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

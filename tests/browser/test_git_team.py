@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
@@ -9,6 +10,9 @@ from scenes import befriend
 from working import Work, lichen_environment
 
 from windows import MakeWebPeer, OpenWindow, deliver
+
+pytestmark = pytest.mark.slow
+
 
 ODD = '"><b>x](y)' + "W" * 40
 

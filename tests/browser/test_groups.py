@@ -9,6 +9,9 @@ from village import Person, bring
 
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
+pytestmark = pytest.mark.slow
+
+
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
 
 

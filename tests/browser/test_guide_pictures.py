@@ -16,6 +16,9 @@ from lichen.apps.market.paths import expenses_path
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["browser"]
 
 STREET = "Mill Lane"

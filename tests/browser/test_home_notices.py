@@ -7,7 +7,7 @@ import pytest
 from lived_in_street import LivedInStreet, Person, context_for
 from playwright.sync_api import Browser
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 NOTICES = "main :is(.notice, .notice-line):visible"
 

@@ -16,7 +16,7 @@ from public_sites import own_address
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, deliver, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 NAMES = ("Bea", "Cy", "Eve")
 QUESTION = "Shall we buy a ladder?"

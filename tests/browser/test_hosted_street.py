@@ -26,7 +26,7 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 from hosted_street import BLOCKS, HostedStreet, audit, block_with, launch, sees
 from webkit import WebKit, open_webkit
 
-pytestmark = pytest.mark.needs("root", "pebble")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "pebble")]
 
 STREET = "Mill Lane"
 PARTY = "Street party"

@@ -12,6 +12,9 @@ from playwright.sync_api import expect
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
+
 NOTE = "<script>alert(1)</script> {name} see you"
 
 

@@ -12,7 +12,7 @@ from scenes import befriend
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.needs("js")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js")]
 
 
 @pytest.fixture

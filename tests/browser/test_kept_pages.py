@@ -20,7 +20,11 @@ from whole_browser import launch_whole
 from lichen.apps.market.paths import expenses_path
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
-pytestmark = [pytest.mark.unix("Windows cannot host"), pytest.mark.needs("whole-chromium")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.unix("Windows cannot host"),
+    pytest.mark.needs("whole-chromium"),
+]
 
 SECRET = "The spare key is under the blue pot."
 DAY_MS = 86_400_000

@@ -20,6 +20,9 @@ from lichen.feed.addresses import NetAddress, encode_address
 from lichen.wire.discovery import encode_plain
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 IMPORTED = 2000
 ENTRY = "A long diary, of which every day says the same. " * 20
 IS_BELOW_A_BANNER = """(button) => {

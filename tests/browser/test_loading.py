@@ -7,6 +7,9 @@ from playwright.sync_api import Locator, Route
 
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 NOTE_INPUT = """{
   let isLoaded = false;
   window.wasLoaded = [];

@@ -2,11 +2,15 @@
 
 import json
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
 
 from windows import MakeWebPeer, OpenWindow, WebPeer
+
+pytestmark = pytest.mark.slow
+
 
 NOTE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

@@ -7,6 +7,9 @@ from playwright.sync_api import expect
 from lichen.feed.identity import generate_identity
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 ANNA, OTHER = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 
 

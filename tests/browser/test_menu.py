@@ -1,9 +1,13 @@
 """The menu, rows of tabs and the map, in windows of several widths and with long labels."""
 
+import pytest
 from playwright.sync_api import Page, expect
 from village import Village
 
 from windows import NARROW, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 FAULTS = """() => {
   const all = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.checkVisibility());

@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.campaign
 def test_the_warning_passes_axe_and_fits_a_phone(

@@ -1,11 +1,15 @@
 """The pages of a mirror, by forms without scripts."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
 
 from lichen.lab.world.peers import lab_feed_id
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>{name}' + "W" * 24
 

@@ -1,11 +1,15 @@
 """Channels, a block list and mutes between two peers, by forms without scripts."""
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>{people}' + "W" * 24
 

@@ -12,6 +12,8 @@ from sizes import sized
 
 from windows import NARROW, MakeWebPeer, OpenWindow, new_context
 
+pytestmark = pytest.mark.slow
+
 
 def confirm(page: Page) -> None:
     page.get_by_label("I want to leave this circle").check()

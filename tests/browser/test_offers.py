@@ -2,12 +2,16 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from scenes import befriend
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 ODD = '"><b>x](y)' + "W" * 60
 

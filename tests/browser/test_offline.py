@@ -21,7 +21,11 @@ from whole_browser import launch_whole
 from lichen.web.guard import OWN_FAULT
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
-pytestmark = [pytest.mark.unix("Windows cannot host"), pytest.mark.needs("whole-chromium")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.unix("Windows cannot host"),
+    pytest.mark.needs("whole-chromium"),
+]
 
 GONE = "Ana's computer cannot be reached."
 COPY = "caches.match('/-/offline').then((page) => page?.text() ?? '')"

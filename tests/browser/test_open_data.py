@@ -4,12 +4,16 @@ import zipfile
 from pathlib import Path
 
 import httpx
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
 
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = "<img src=x onerror=alert(1)>" + "W" * 30
 

@@ -15,6 +15,9 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 MESSAGES = "**/*?part=1"
 SIGN_OF_LIFE = "**/-/poll"
 KEEP_DATABASE_BUSY = """() => new Promise((begun) => {

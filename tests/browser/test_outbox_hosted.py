@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Page, expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 STORED = """async () => {
   const result = (asked) => new Promise((done) => (asked.onsuccess = () => done(asked.result)));

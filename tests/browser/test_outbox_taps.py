@@ -10,6 +10,9 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 PROBE = """async () => {
   const { probe } = await import(document.querySelector("link[href$='/reach.js']").href);
   await probe();

@@ -12,6 +12,9 @@ from village import Person, Village, bring, now_ms
 
 from windows import MakeWebPeer, OpenWindow, Window
 
+pytestmark = pytest.mark.slow
+
+
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle" * 2
 
 

@@ -2,11 +2,15 @@
 
 from io import BytesIO
 
+import pytest
 from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, expect
 
 from windows import NARROW, MakeWebPeer, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 NEVER_ANSWERS = """
 window.questionCount = 0;

@@ -24,6 +24,9 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
 from networks import Machine, network
 
+pytestmark = pytest.mark.slow
+
+
 PUBLIC_NAME = "anna.example.org"
 Friends = tuple[WebPeer, WebPeer]
 

@@ -1,9 +1,13 @@
 """Where the groups of a phone number stand in an Arabic message, and in its previews."""
 
+import pytest
 from playwright.sync_api import Locator, Route, expect
 
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 GROUPS = ["0100", "123", "4567"]
 ARABIC_GROUPS = [

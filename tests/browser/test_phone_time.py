@@ -2,11 +2,14 @@
 
 import time
 
+import pytest
 from playwright.sync_api import Browser
 
 from lichen.node.runtime.devices import Devices
 from lichen.web.phone_time import BROWSER_TIME
 from windows import MakeWebPeer, new_context
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_first_page_sends_the_browsers_time(

@@ -6,6 +6,9 @@ from playwright.sync_api import expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
+
 ROOF = {"kind": "pledge", "title": "A new roof", "options": ["200"], "unit": "EUR"}
 QUESTION = "completes this. Is that right?"
 

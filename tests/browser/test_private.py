@@ -13,6 +13,9 @@ from lichen.appkit.chat import PAGE_SIZE
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
+pytestmark = pytest.mark.slow
+
+
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
 SET_HIDDEN = """(value) => {
   Object.defineProperty(document, "hidden", { value, configurable: true });

@@ -20,7 +20,7 @@ from lichen.feed.media_types import media_type
 from lichen.node.interface.paths import segment_of
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 SLOW_MS = 90_000
 """For a step in which a member's peer starts."""

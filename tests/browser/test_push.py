@@ -16,6 +16,9 @@ from lichen.node.runtime.devices import Devices
 from lichen.sdk.web import segment_of
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
+pytestmark = pytest.mark.slow
+
+
 SHOWN = "async () => (await registration.getNotifications()).map(({ title }) => title)"
 TAP = """async () => {
   const [notification] = await registration.getNotifications();

@@ -2,12 +2,16 @@
 
 from contextlib import closing
 
+import pytest
 from audit import audit_page
 from mock_air import Air
 from playwright.sync_api import expect
 
 from lichen.feed.identity import generate_identity
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 FAR = generate_identity(bytes(32)).id
 

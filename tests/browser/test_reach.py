@@ -3,10 +3,13 @@
 The peers listen only on loopback, so no router is asked.
 """
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_switches_work_without_scripts(

@@ -9,6 +9,9 @@ from playwright.sync_api import Locator, expect
 
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
+
 Pair = tuple[WebPeer, WebPeer]
 LINES = "e => e.getBoundingClientRect().height / parseFloat(getComputedStyle(e).lineHeight)"
 SIDES = """elements => elements.map((element) => {

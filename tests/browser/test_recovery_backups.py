@@ -2,10 +2,13 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from windows import NARROW, MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
 
 
 def test_setting_up(open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path) -> None:

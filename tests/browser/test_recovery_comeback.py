@@ -19,7 +19,7 @@ from lichen.sdk.web import segment_of
 from lichen.store.maintenance.encrypted import EncryptedBackup
 from windows import MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.needs("js")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js")]
 
 
 def test_words_and_two_friends_bring_everything_back(

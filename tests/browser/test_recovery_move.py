@@ -10,6 +10,8 @@ from playwright.sync_api import expect
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
 
 def fork(mia: WebPeer, friend: WebPeer) -> None:
     """Publish from a copy of the folder to a friend, and something else from the folder itself."""

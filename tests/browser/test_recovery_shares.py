@@ -11,7 +11,7 @@ from scenes import befriend
 
 from windows import MakeWebPeer, OpenWindow, Window
 
-pytestmark = pytest.mark.needs("js")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js")]
 
 
 def help_friend(window: Window, request: str, words: list[str]) -> str:

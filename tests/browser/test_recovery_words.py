@@ -2,11 +2,14 @@
 
 import re
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.features.recovery.words import read_words
 from windows import MakeWebPeer, OpenWindow, whole_text
+
+pytestmark = pytest.mark.slow
 
 
 def test_from_settings_to_checked_words(

@@ -2,12 +2,16 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
 from working import Work, lichen_environment
 
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 FILES = {

@@ -6,6 +6,8 @@ from playwright.sync_api import expect
 
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("has_scripts", [True, False])
 def test_the_composer_asks_and_writes_the_public_name(

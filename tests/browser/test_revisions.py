@@ -2,6 +2,7 @@
 
 import hashlib
 
+import pytest
 from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
@@ -9,6 +10,9 @@ from scenes import befriend
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 

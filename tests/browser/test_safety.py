@@ -21,6 +21,9 @@ from village import Person, bring
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, Window
 
+pytestmark = pytest.mark.slow
+
+
 ALL_PAYLOADS = [
     re.sub(r"\\u\{([0-9A-F]+)\}", lambda code: chr(int(code.group(1), 16)), line)
     for line in (Path(__file__).parent.parent / "web" / "xss_payloads.txt")

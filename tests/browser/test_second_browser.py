@@ -13,7 +13,7 @@ from public_sites import own_address
 
 from windows import MakeWebPeer, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 SMALL: Any = {"width": 360, "height": 667}
 MESSENGER = "Mozilla/5.0 (Linux; Android 12; wv) Chrome/100.0 Mobile Safari/537.36"

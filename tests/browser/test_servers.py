@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from audit import audit_page
 from callers import Caller
 from lichen_peer import LichenPeer
@@ -10,6 +11,9 @@ from peers import wait_until
 from playwright.sync_api import Browser, expect
 
 from lichen.feed.message import FeedId
+
+pytestmark = pytest.mark.slow
+
 
 HOSTILE = '<img src=x> "quoted"'
 

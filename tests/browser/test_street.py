@@ -22,6 +22,9 @@ from scenes import befriend
 from lichen.apps.circles.app import CHECK_S
 from windows import MakeWebPeer, OpenWindow, WebPeer, deliver
 
+pytestmark = pytest.mark.slow
+
+
 STREET = "Mill Lane"
 PARTY = "Street party"
 ROTA = "Bins rota"

@@ -10,6 +10,9 @@ from lichen.feed.moves import encode_move
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
+
 OLD = generate_identity(bytes(32))
 
 

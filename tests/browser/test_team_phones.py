@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, expect
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 
 def test_phones_split_a_bill_and_see_no_issue_in_their_chat(

@@ -23,7 +23,7 @@ from lichen.apps.market.paths import expenses_path
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, deliver, new_context
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.campaign, pytest.mark.unix("Windows cannot host")]
 
 EXPORT = Path(__file__).parents[1] / "apps" / "market" / "expenses" / "exports" / "trip.csv"
 PHONE_OWNERS = ("Chloé", "Dev", "Emma", "Femi", "Greta", "Ines", "Jonas")

@@ -25,6 +25,9 @@ from hosted_street import launch
 from networks import Machine, network
 from own_screen import MEETING_MS
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["browser"]
 
 TUTORIAL = "tutorials/first-hour.md"

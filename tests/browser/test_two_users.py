@@ -12,6 +12,8 @@ from playwright.sync_api import Page, expect
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, Window
 
+pytestmark = pytest.mark.slow
+
 
 def settle(window: Window, name: str) -> None:
     """Set a name on the welcome page."""
@@ -56,7 +58,13 @@ def until_there(window: Window, text: str) -> None:
     raise AssertionError(f"{text!r} never came")
 
 
-@pytest.mark.parametrize("has_scripts", [True, False], ids=["live", "by-forms"])
+@pytest.mark.parametrize(
+    "has_scripts",
+    [
+        pytest.param(True, id="live", marks=pytest.mark.main_path("browser")),
+        pytest.param(False, id="by-forms"),
+    ],
+)
 def test_two_people_meet_talk_and_part(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, has_scripts: bool
 ) -> None:

@@ -14,6 +14,9 @@ from lichen.node.attachments.scaler import PICTURE_PIXELS_MAX
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, Window
 
+pytestmark = pytest.mark.slow
+
+
 PADDING_BYTES = 600_000
 """Makes a plain picture large enough to be shrunk, as the video in a motion photo does."""
 PREPARE = """async ([data, padding]) => {

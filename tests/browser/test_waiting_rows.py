@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_row_takes_taps_and_stays_in_place(
     open_window: OpenWindow, make_web_peer: MakeWebPeer

@@ -10,6 +10,9 @@ from playwright.sync_api import expect
 from lichen.node.runtime.autostart import unit_for
 from windows import MakeWebPeer, OpenWindow
 
+pytestmark = pytest.mark.slow
+
+
 SYSTEMCTL = """#!/bin/sh
 echo "$2" >> "$0.calls"
 wants="$XDG_CONFIG_HOME/systemd/user/default.target.wants"

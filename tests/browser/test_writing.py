@@ -7,6 +7,8 @@ from playwright.sync_api import Page, expect
 
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def peer(make_web_peer: MakeWebPeer) -> WebPeer:

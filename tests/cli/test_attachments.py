@@ -12,6 +12,9 @@ from recordings import PLACE, mp4
 
 from lichen.cli.exits import Exit
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 

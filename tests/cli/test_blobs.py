@@ -13,6 +13,9 @@ import pytest
 
 from lichen.cli.exits import Exit
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 PICTURE = b"lichen on a stone " * 9000
 LACKING = f"&{'A' * 43}=.sha256"

@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
-pytestmark = pytest.mark.unix("a desktop file and shell scripts")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("a desktop file and shell scripts")]
 
 ODD = 'Zoë\'s "50%u" $HOME `id` a\\b'
 LOCAL = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0", "--no-lan", "--no-pubs")

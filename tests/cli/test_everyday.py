@@ -15,6 +15,9 @@ from lichen.cli.output import Output
 from lichen.cli.tree import whole_tree
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.slow
+
+
 ANNA, BERT = (generate_identity(bytes([n]) * 32).id for n in (1, 2))
 MISSING = f"%{'A' * 43}=.sha256"
 EVERYDAY = """

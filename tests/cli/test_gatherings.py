@@ -12,6 +12,8 @@ import pytest
 from lichen.cli.exits import Exit
 from lichen.store.lock import DirectoryLock
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("gatherings")]
+
 
 def test_a_gathering_from_announcement_to_calendar(
     lichen: Callable[..., Any], tmp_path: Path

@@ -15,6 +15,9 @@ from lichen.cli.group import build_group
 from lichen.cli.output import Output
 from lichen.cli.overview import EVERYDAY, OTHER_GROUPS
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 

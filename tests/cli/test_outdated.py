@@ -16,6 +16,8 @@ from lichen.api.methods import MODULES
 from lichen.api.sessions import LocalSession
 from lichen.node.runtime import installation
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def beside(open_peer: OpenPeer, tmp_path: Path) -> Any:  # noqa: F811

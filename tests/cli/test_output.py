@@ -18,7 +18,7 @@ from lichen.cli.output import Output, wants_colour
 from lichen.cli.tree import built_in_tree
 from lichen.system.processes import raise_file_limit
 
-pytestmark = pytest.mark.real_start
+pytestmark = [pytest.mark.slow, pytest.mark.real_start]
 
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
 

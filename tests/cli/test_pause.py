@@ -11,6 +11,9 @@ from lichen.cli.exits import Exit
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.store.maintenance.restore import Restore
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 

@@ -21,6 +21,9 @@ from lichen.store.lock import DirectoryLock
 from lichen.system.permissions import is_exposed
 from lichen.system.processes import widen_pipe
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 WAIT_S_MAX = 60.0
 POSTS = 20
@@ -76,6 +79,7 @@ def wait_until(is_so: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
+@pytest.mark.main_path("peer")
 def test_a_first_day_without_a_network(lichen: Lichen, tmp_path: Path) -> None:
     home = ("--home", str(tmp_path / "home"))
     own = lichen(*home, "whoami").out.strip()

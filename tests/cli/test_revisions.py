@@ -3,7 +3,11 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from lichen.cli.exits import Exit
+
+pytestmark = pytest.mark.slow
 
 
 def test_from_post_to_export(lichen: Any, tmp_path: Path) -> None:

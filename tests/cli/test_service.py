@@ -16,6 +16,9 @@ from lichen.cli.session import Session
 from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
+pytestmark = pytest.mark.slow
+
+
 SYSTEMCTL = """#!/bin/sh
 case $2 in
 start) [ -z "$FAILS" ] && echo on > "$0.state" || { echo "Job failed."; exit 1; };;
@@ -105,6 +108,7 @@ def test_paths_stay_text_in_both_files() -> None:
     assert agent["ProgramArguments"] == [*command]
 
 
+@pytest.mark.main_path("tokens")
 def test_a_token_is_shown_once(lichen: Any, home: Any) -> None:
     create = ("token", "create", "bot", *home)
     for wrong in (

@@ -16,6 +16,9 @@ from lichen.cli.exits import Exit
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.system.processes import widen_pipe
 
+pytestmark = pytest.mark.slow
+
+
 WAIT_S_MAX = 30.0
 PIPE_BYTES = 16_384
 LINES = 500

@@ -21,6 +21,8 @@ from lichen.demo import script
 from lichen.node.runtime.home import network_key_default
 from lichen.store.binding import read_binding
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("demo")]
+
 
 def test_it_is_labelled_and_lively_stays_on_loopback_and_leaves_nothing(tmp_path: Path) -> None:
     variables = os.environ | {"TMPDIR": str(tmp_path), "LICHEN_HOME": str(tmp_path / "real")}

@@ -38,7 +38,7 @@ OUTPUTS = {
     "Value Flows": "A ladder of six twigs",
 }
 
-pytestmark = pytest.mark.unix("the README's commands need make")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("the README's commands need make")]
 
 
 @pytest.fixture

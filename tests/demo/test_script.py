@@ -21,6 +21,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 PAGES = {
     "/": "Fog since dawn",
     "/activity": "Cladonia",

@@ -4,7 +4,11 @@ import re
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
 from reader_terminals import Terminals, blocks_of
+
+pytestmark = pytest.mark.slow
+
 
 UNTIL_CLOSED = """until ana poll show "$PLEDGE" --json | grep '"checked"'; do :; done\n"""
 

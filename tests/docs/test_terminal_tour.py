@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 from reader_terminals import Terminals, blocks_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def terminals(tmp_path: Path) -> Iterator[Terminals]:

@@ -6,11 +6,16 @@ from collections import Counter
 from importlib import import_module
 from pathlib import Path
 
+import pytest
+
 from lichen import features
 from lichen.api.methods import MODULES, methods_of
 from lichen.apps import all_apps
 from lichen.features.invites.service import SSB_INVITE
 from lichen.node.runtime.feature import Part
+
+pytestmark = pytest.mark.slow
+
 
 HOOKS = (
     *("work", "duties", "status", "health", "notices", "broadcast"),

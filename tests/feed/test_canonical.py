@@ -25,6 +25,9 @@ from lichen.feed.canonical import (
 )
 from lichen.feed.formats.classic_rules import measure
 
+pytestmark = pytest.mark.slow
+
+
 Vectors = Callable[[str], list[dict[str, Any]]]
 
 # JSON as others might write it: odd spellings of numbers and strings, space, repeated keys.

@@ -16,6 +16,9 @@ from lichen.feed.formats.classic_quick import chain_quickly
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import ChainedMessage, FeedState, MsgId, RawMessage, Rejected
 
+pytestmark = pytest.mark.slow
+
+
 COUNT = int(os.environ.get("LICHEN_QUICK_COUNT", sized("5000", "20000")))
 FORMAT = ClassicFormat()
 ME = generate_identity(b"\x07" * 32).id

@@ -8,6 +8,9 @@ from pathlib import Path
 import needs
 import pytest
 
+pytestmark = pytest.mark.slow
+
+
 CHECK = runpy.run_path(str(Path(__file__).with_name("check.py")))
 WEB = "src/lichen/web"
 LONG_LINE = "x" * 121 + "\n"

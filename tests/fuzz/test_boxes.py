@@ -13,6 +13,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
 BOXES = runpy.run_path(str(Path(__file__).parent / "box_targets.py"))
 

@@ -24,6 +24,9 @@ from lichen.feed import circles, group_access
 from lichen.feed.boxes import later_keys
 from lichen.feed.statements import Statement
 
+pytestmark = pytest.mark.slow
+
+
 DETAILS_TYPES = [kind.traits.details_type for kind in Kind]
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("25", "200")))
 KEYS = "keys"

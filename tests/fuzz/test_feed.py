@@ -12,6 +12,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
 FEED = runpy.run_path(str(Path(__file__).parent / "feed_targets.py"))
 

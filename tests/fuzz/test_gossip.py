@@ -14,6 +14,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
 GOSSIP = runpy.run_path(str(Path(__file__).parent / "gossip_targets.py"))
 ODD_VALUES = (None, True, -1, 0.5, 1e300, 2**64 - 1, "", "\ud800", [], [[]], {}, {"id": {}})

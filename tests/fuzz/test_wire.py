@@ -15,6 +15,9 @@ from sizes import sized
 
 from lichen.wire.packets import pack_header
 
+pytestmark = pytest.mark.slow
+
+
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
 TARGETS = runpy.run_path(str(Path(__file__).parent / "wire_targets.py"))["TARGETS"]
 

@@ -19,6 +19,9 @@ from lichen.wire.events import (
     CallKind,
 )
 
+pytestmark = pytest.mark.slow
+
+
 DATA = bytes(range(256)) * 1000
 STRANGER = 9
 

@@ -14,6 +14,9 @@ from lichen.gossip.limits import (
     WANT_RENEWALS_MAX,
 )
 
+pytestmark = pytest.mark.slow
+
+
 FRIEND = 1
 OTHER_FRIEND = 2
 STRANGER = 9

@@ -10,6 +10,9 @@ from lichen.gossip import events
 from lichen.lab.world.links import Steady
 from lichen.lab.world.world import World
 
+pytestmark = pytest.mark.slow
+
+
 STEP_S = 0.1
 
 

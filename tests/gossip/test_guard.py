@@ -13,6 +13,8 @@ from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import CallKind
 
+pytestmark = pytest.mark.slow
+
 
 def guards(probe: Any) -> list[Any]:
     return list(probe.of(effects.SaveGuard, probe.everything))

@@ -20,6 +20,9 @@ from lichen.lab.world.peers import lab_feed_id
 from lichen.node.neighbours.reasons import STRANGER, describe_feeds
 from lichen.wire.events import BodyType, CallEnded, ItemsReceived, OpenCall
 
+pytestmark = pytest.mark.slow
+
+
 HOUR_S = 3600.0
 DAY_S = 86400.0
 ABSENT = 99

@@ -3,6 +3,7 @@
 import random
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -10,6 +11,9 @@ from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import FollowGraph, Replication
 from lichen.gossip.limits import MEMBERS_MAX
+
+pytestmark = pytest.mark.slow
+
 
 NAMES = [FeedId(name) for name in "ABCDEFGH"]
 

@@ -13,6 +13,8 @@ from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import BodyType, CallReceived, Command, SendItems
 
+pytestmark = pytest.mark.slow
+
 
 class ListeningWorld(World):
     """Collects the feeds that are noted."""

@@ -2,8 +2,11 @@
 
 import json
 
+import pytest
 from peers import wait_until
 from scenes import SYNC_S_MAX, MakePeer, befriend
+
+pytestmark = pytest.mark.slow
 
 
 def test_articles_tags_and_edits_go_both_ways(make_peer: MakePeer) -> None:

@@ -18,6 +18,9 @@ from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 METHODS = Path(__file__).with_name("private.js")
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 

@@ -10,6 +10,9 @@ from peers import Peer, wait_until
 from scenes import SYNC_S_MAX, MakePeer, assert_same_feed, make_contents, wait_for_connection
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 KINDS = ("modern", *sized((), ("legacy",)), "legacy-without-ebt")
 MESSAGES = sized(1500, 2200)
 AUDITED_MIN = 800

@@ -10,6 +10,9 @@ from peers import Peer, PeerError, wait_until
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from sizes import crossed
 
+pytestmark = pytest.mark.slow
+
+
 KINDS = ("modern", "legacy")
 PICTURE = random.Random(7).randbytes(1_500_000)
 SMALL = b"a small picture"

@@ -39,6 +39,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.feed.uris import KeyUri, encode_uri, from_uri
 
+pytestmark = pytest.mark.slow
+
+
 RunNode = Callable[..., list[bytes]]
 Ask = Callable[[list[dict[str, Any]]], list[Any]]
 

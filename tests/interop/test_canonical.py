@@ -7,9 +7,13 @@ import struct
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 
+import pytest
 from sizes import sized
 
 from lichen.feed.canonical import JsonError, canonicalize, canonicalize_exactly
+
+pytestmark = pytest.mark.slow
+
 
 RunNode = Callable[..., list[bytes]]
 

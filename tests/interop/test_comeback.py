@@ -10,6 +10,9 @@ from scenes import MakePeer
 from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(b"j" * 32)
 POST = {"type": "post", "text": "Hello"}
 

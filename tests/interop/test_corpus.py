@@ -5,10 +5,14 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from lichen_peer import split_line
 from sizes import sized
 
 from lichen.lab.corpus import generate_corpus
+
+pytestmark = pytest.mark.slow
+
 
 MESSAGES = sized(1500, 5000)
 

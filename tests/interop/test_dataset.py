@@ -4,10 +4,13 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
+import pytest
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_hmac_key
 from lichen.feed.message import FeedState, Message, MsgId, Rejected
+
+pytestmark = pytest.mark.slow
 
 
 class Case(msgspec.Struct):

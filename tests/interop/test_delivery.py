@@ -7,6 +7,8 @@ import pytest
 from peers import wait_until
 from scenes import MakePeer, befriend
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_javascript_recipient_confirms_it(make_peer: MakePeer, kind: str) -> None:

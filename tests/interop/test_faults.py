@@ -15,6 +15,9 @@ from scenes import (
 )
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 KINDS = ("modern", "legacy")
 VICTIMS = ("lichen", "other")
 OTHER_NETWORK = "YSBuZXR3b3JrIG9mIG91ciBvd24sIG5vdCB0aGVpcnM="

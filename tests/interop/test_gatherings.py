@@ -3,7 +3,11 @@
 import json
 from pathlib import Path
 
+import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend
+
+pytestmark = pytest.mark.slow
+
 
 METHODS = Path(__file__).with_name("private.js")
 START = {"epoch": 1_936_765_800_000, "tz": "Pacific/Auckland"}

@@ -10,7 +10,7 @@ import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from working import Work, lichen_environment
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 PROJECT = Path(__file__).resolve().parents[2]
 EARLY_COMMIT = "6e59186e8c047cd29e9c6996de31a112860864a5"

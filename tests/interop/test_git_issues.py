@@ -11,7 +11,7 @@ from working import Work, lichen_environment
 
 import install
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 # git-ssb has no command for issues; this does with its library what its web pages do.
 WRITE = """

@@ -19,6 +19,9 @@ from scenes import (
     wait_for_connection,
 )
 
+pytestmark = pytest.mark.slow
+
+
 KINDS = ("modern", "legacy")
 NO_DIAL_S = 1.0
 """How long a test watches for a dial that must not happen."""

@@ -12,6 +12,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
+import pytest
 from peers import JsPeer
 from scenes import MakePeer
 
@@ -22,6 +23,9 @@ from lichen.node.interface.peer import Peer
 from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.runtime.service import Service
 from lichen.sdk import delete_private, edit_private, react_privately
+
+pytestmark = pytest.mark.slow
+
 
 WAIT_S_MAX = 60
 ME = generate_identity(b"\7" * 32)
@@ -128,6 +132,7 @@ async def test_a_javascript_peer_joins_a_group_of_ours(make_peer: MakePeer, tmp_
         await until(lambda: peer.groups.all()[0].members == (peer.id,))
 
 
+@pytest.mark.main_path("interop")
 @in_loop
 async def test_we_join_a_group_of_a_javascript_peer(make_peer: MakePeer, tmp_path: Path) -> None:
     other = await asyncio.to_thread(make_peer, "tribes")

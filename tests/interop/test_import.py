@@ -12,6 +12,9 @@ from sizes import sized
 
 from lichen.lab.corpus import generate_corpus
 
+pytestmark = pytest.mark.slow
+
+
 MESSAGES = sized(600, 1500)
 AUTHORS = 12
 

@@ -2,8 +2,11 @@
 
 from pathlib import Path
 
+import pytest
 from commanding import run_command
 from scenes import MakePeer, befriend
+
+pytestmark = pytest.mark.slow
 
 
 def test_only_what_is_written_after_an_import_is_unread(

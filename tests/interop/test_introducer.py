@@ -7,6 +7,9 @@ import pytest
 from lichen_room import LichenRoom
 from peers import wait_until
 
+pytestmark = pytest.mark.slow
+
+
 POST = {"type": "post", "text": "hello"}
 
 

@@ -4,6 +4,8 @@ import pytest
 from peers import wait_until
 from scenes import SYNC_S_MAX, MakePeer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_stranger_has_a_name_and_a_picture(make_peer: MakePeer, kind: str) -> None:

@@ -15,6 +15,9 @@ from sizes import sized
 from lichen.feed.invites import ROOM_SEED
 from lichen.feed.rooms import tunnel_address
 
+pytestmark = pytest.mark.slow
+
+
 POST = {"type": "post", "text": "through the room " * 20}
 
 
@@ -35,6 +38,7 @@ def reasons(peer: Any) -> dict[str, str]:
     return {attendant["peer"]: attendant["reason"] for attendant in peer.call("rooms.attendants")}
 
 
+@pytest.mark.main_path("interop")
 def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
     room = make_peer("room")
     host = make_peer("lichen")

@@ -8,6 +8,8 @@ from networks import network
 from peers import wait_until
 from scenes import MakePeer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.needs("root")
 def test_ssb_lan_and_lichen_see_each_other(make_peer: MakePeer) -> None:

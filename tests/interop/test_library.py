@@ -15,6 +15,9 @@ from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.library import CallError, Client, MissingMethodError, NotFoundError, blocking
 from lichen.library.values import parse_message
 
+pytestmark = pytest.mark.slow
+
+
 POST = {"type": "post", "text": "Grüße 🌿"}
 
 

@@ -5,6 +5,8 @@ from peers import Peer
 from scenes import MakePeer, wait_for_connection
 from sizes import crossed
 
+pytestmark = pytest.mark.slow
+
 
 def since(lichen: Peer) -> list[float]:
     return [peer["since_s"] for peer in lichen.call("conn.peers")]  # type: ignore[union-attr]

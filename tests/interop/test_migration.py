@@ -23,6 +23,9 @@ from lichen.node.migration.logs import LogReader
 from lichen.node.runtime.home import Home, write_secret
 from lichen.store.verification.bipf import message_text
 
+pytestmark = pytest.mark.slow
+
+
 SURE = "this key publishes only here and I have its newest message"
 CONTENTS = [
     {"type": "post", "text": 'Grüße 🌿 "quoted"\n\\ \0 \ufffd'},

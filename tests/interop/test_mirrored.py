@@ -4,6 +4,8 @@ import pytest
 from peers import wait_until
 from scenes import SYNC_S_MAX, MakePeer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("kind", ["modern", pytest.param("legacy", marks=pytest.mark.campaign)])
 def test_a_mirror_passes_on_a_feed_that_was_paused(make_peer: MakePeer, kind: str) -> None:

@@ -13,7 +13,7 @@ from lichen.features.recovery.words import read_words, words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 KEY_COUNT = 1000
 Convert = Callable[[list[str]], list[Any]]

@@ -3,8 +3,12 @@
 import shutil
 from pathlib import Path
 
+import pytest
 from peers import wait_until
 from scenes import SYNC_S_MAX, MakePeer, befriend
+
+pytestmark = pytest.mark.slow
+
 
 METHODS = Path(__file__).with_name("friends.js")
 

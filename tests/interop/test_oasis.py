@@ -3,9 +3,12 @@
 from pathlib import Path
 
 import orjson
+import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend
 
 import install
+
+pytestmark = pytest.mark.slow
 
 
 def test_private_messages_and_tombstones(make_peer: MakePeer) -> None:

@@ -13,6 +13,9 @@ from peers import wait_until
 from lichen.api.pause import SENTENCES
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.slow
+
+
 IDS = [generate_identity(bytes([number]) * 32).id for number in range(25)]
 MEMBERS = IDS[:20]
 BLOCKED = IDS[20:22]

@@ -10,11 +10,15 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
 from sizes import sized
 
 from lichen.feed.addresses import AddressError, encode_address, parse_addresses, parse_net_address
 from lichen.feed.identity import SecretError, generate_identity, parse_secret_file
 from lichen.gossip.exchange.notes import decode_note, parse_notes
+
+pytestmark = pytest.mark.slow
+
 
 RunNode = Callable[..., list[bytes]]
 COUNT = sized(600, 2_000)

@@ -16,7 +16,7 @@ from lichen.apps.circles import content
 from lichen.apps.circles.content import Poll, Vote
 from lichen.node.interface.paths import segment_of
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 PRELOAD = f"NODE_OPTIONS=--require={Path(__file__).with_name('scuttle-poll.js')}"
 TREES = ["Oak", "Ash", "Grüne Erle 🌱"]

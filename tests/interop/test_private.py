@@ -10,6 +10,9 @@ from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 
 import install
 
+pytestmark = pytest.mark.slow
+
+
 METHODS = Path(__file__).with_name("private.js")
 TEXT = "just between us: Grüße 🌱"
 

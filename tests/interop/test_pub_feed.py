@@ -13,6 +13,9 @@ from peers import wait_until
 from lichen.api.pause import SENTENCES
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.slow
+
+
 SPAMMER, NEWCOMER, FORGIVEN, LATE = (
     generate_identity(bytes([number]) * 32).id for number in range(4)
 )

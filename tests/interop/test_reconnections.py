@@ -17,6 +17,9 @@ from scenes import SYNC_S_MAX, MadeFeed, MakePeer, befriend, load
 from lichen.feed.invites import ROOM_SEED
 from lichen.feed.rooms import tunnel_address
 
+pytestmark = pytest.mark.slow
+
+
 PRIVATE_METHODS = ("env", f"NODE_OPTIONS=--require={Path(__file__).with_name('private.js')}")
 POST: dict[str, object] = {"type": "post", "text": "hello"}
 

@@ -2,6 +2,10 @@
 
 from typing import Any
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 
 def test_out_of_order_and_invites(make_peer: Any) -> None:
     script = make_peer("legacy", invites=True, host="127.0.0.1")

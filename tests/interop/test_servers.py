@@ -10,6 +10,8 @@ import pytest
 from lichen_room import LichenRoom
 from peers import JsPeer, PeerError, wait_until
 
+pytestmark = pytest.mark.slow
+
 
 def app_link(page: str) -> str:
     return html.unescape(re.findall(r'href="(ssb:[^"]+)"', page)[0])

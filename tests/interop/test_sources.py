@@ -2,7 +2,10 @@
 
 from pathlib import Path
 
+import pytest
 from scenes import SYNC_S_MAX, MadeFeed, MakePeer, assert_same_feed, befriend, wait_for_connection
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_feed_comes_from_whoever_has_news_also_after_a_loss(

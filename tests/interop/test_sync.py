@@ -14,6 +14,9 @@ from scenes import (
 )
 from sizes import crossed, sized
 
+pytestmark = pytest.mark.slow
+
+
 KINDS = ("modern", "legacy")
 ALL_KINDS = (*KINDS, "legacy-without-ebt")
 DIALLERS = ("lichen dials", "lichen is dialled")
@@ -35,6 +38,7 @@ def hear(peer: Peer, feed: str) -> int:
             return at
 
 
+@pytest.mark.main_path("interop")
 @pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, DIALLERS))
 def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
     make_peer: MakePeer, kind: str, dialler: str
@@ -62,7 +66,9 @@ def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
         assert peer.count() == 2 * (MESSAGES + LIVE_MESSAGES)
 
 
-@pytest.mark.parametrize("dialler", DIALLERS)
+@pytest.mark.parametrize(
+    "dialler", [pytest.param(DIALLERS[0], marks=pytest.mark.main_path("interop")), DIALLERS[1]]
+)
 def test_a_peer_without_ebt_is_served_through_history_streams(
     make_peer: MakePeer, dialler: str
 ) -> None:

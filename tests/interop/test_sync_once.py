@@ -1,7 +1,10 @@
 """``lichen sync --once`` without a running peer, against each kind of JavaScript peer."""
 
+import pytest
 from lichen_peer import LichenPeer
 from scenes import MakePeer, befriend, make_contents
+
+pytestmark = pytest.mark.slow
 
 
 def test_every_kind_of_peer_confirms_and_is_caught_up_with(make_peer: MakePeer) -> None:

@@ -14,6 +14,9 @@ from lichen.wire.connection import Connection
 from lichen.wire.events import BodyType, CallKind
 from lichen.wire.packets import END, STREAM, FrameReader, encode_error, encode_request, pack_header
 
+pytestmark = pytest.mark.slow
+
+
 CALLER = generate_identity(b"c" * 32)
 HISTORY = encode_request(
     ("createHistoryStream",), b'[{"id":"%b"}]' % CALLER.id.encode(), CallKind.SOURCE

@@ -15,6 +15,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
 from sizes import sized
 
 from lichen.feed.canonical import JsonValue, canonicalize_exactly, encode_compact
@@ -22,6 +23,9 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import bytes_to_sign, generate_identity
 from lichen.feed.message import FeedState, Message, MsgId, RawMessage, Rejected
 from lichen.feed.refs import is_msg_id
+
+pytestmark = pytest.mark.slow
+
 
 RunNode = Callable[..., list[bytes]]
 

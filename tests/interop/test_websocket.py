@@ -8,6 +8,8 @@ from peers import wait_until
 from ports import reserve_port
 from scenes import MakePeer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def ports() -> Iterator[tuple[int, int]]:

@@ -17,6 +17,9 @@ from lichen.lab.corpus.edge_cases import MAKERS
 from lichen.lab.corpus.generator import CORPUS_FILE
 from lichen.lab.corpus.rng import CorpusRng
 
+pytestmark = pytest.mark.slow
+
+
 MESSAGES = 3000
 AUTHORS = 20
 HMAC_KEY = bytes(range(32))

@@ -11,6 +11,9 @@ import pytest
 from lichen import library
 from lichen.library import blocking
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = (ROOT / "docs" / "reference" / "library.md").read_text("utf-8")
 

@@ -14,6 +14,8 @@ from networks import ip
 
 from lichen.cli.exits import Exit
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=FLAVOURS)
 def phone(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Phone]:

@@ -23,6 +23,9 @@ from lichen.node.invites.pending_circles import APPLICATIONS
 from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.wire.beeps import DATAGRAM_BYTES, PORT
 
+pytestmark = pytest.mark.slow
+
+
 AT_HOME = ("--host", "127.0.0.1", "--no-web", "--no-pubs")
 DEFAULTS = ("--no-web", "--no-pubs")
 BROADCAST = "10.77.0.255"

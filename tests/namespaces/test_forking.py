@@ -4,8 +4,12 @@ import subprocess
 import sys
 
 import forking
+import pytest
 from networks import network
 from sizes import IS_FULL
+
+pytestmark = pytest.mark.slow
+
 
 NETWORK = """
 import guard, os, socket, sys, timeouts

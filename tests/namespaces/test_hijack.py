@@ -5,8 +5,12 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from networks import INTERFACE, Machine, network
 from peers import wait_until
+
+pytestmark = pytest.mark.slow
+
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 NOBODY = "02:00:00:00:00:99"

@@ -8,7 +8,7 @@ from homes import homes
 from lichen_peer import LichenPeer
 from peers import wait_until
 
-pytestmark = pytest.mark.needs("router")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("router")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 POST = {"type": "post", "text": "through a friend"}

@@ -8,8 +8,12 @@ from contextlib import contextmanager
 from itertools import pairwise
 from typing import Any
 
+import pytest
 from networks import Machine, network
 from peers import wait_until
+
+pytestmark = pytest.mark.slow
+
 
 SILENCE_S = 5.0
 """Time for two announcements where no peer may hear them."""

@@ -11,7 +11,7 @@ from peers import wait_until
 
 from lichen.feed.addresses import parse_net_address
 
-pytestmark = pytest.mark.needs("router")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("router")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 WAIT_S_MAX = 60

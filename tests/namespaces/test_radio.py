@@ -15,7 +15,7 @@ from air import DEVICE, DireWolf, air
 from lichen_peer import LichenPeer
 from peers import wait_until
 
-pytestmark = pytest.mark.needs("direwolf")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("direwolf")]
 
 IN_RANGE = {"anna": ["bert"], "bert": ["anna", "cleo"], "cleo": ["bert"]}
 CROSSING_S_MAX = 900

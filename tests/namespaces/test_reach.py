@@ -7,7 +7,7 @@ import pytest
 from homes import homes
 from peers import wait_until
 
-pytestmark = pytest.mark.needs("router")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("router")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 

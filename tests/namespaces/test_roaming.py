@@ -11,6 +11,9 @@ import pytest
 from networks import INTERFACE, Machine, network
 from peers import wait_until
 
+pytestmark = pytest.mark.slow
+
+
 POST = {"type": "post", "text": "are you there?"}
 NOTICED_S_MAX = 60.0
 """Far less than the ten minutes after which a silent connection counts as dead."""

@@ -23,7 +23,7 @@ from public_sites import AUTHORITY, own_address
 
 from lichen.feed.sites import site_address
 
-pytestmark = pytest.mark.needs("router", "nginx")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("router", "nginx")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 # Lichen does not dial reserved names. No namespace has a route to a name server.

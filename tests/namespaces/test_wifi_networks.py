@@ -3,7 +3,11 @@
 import subprocess
 import sys
 
+import pytest
 from networks import INTERFACE, Machine, ip, network
+
+pytestmark = pytest.mark.slow
+
 
 PRINT = """from lichen.features.hosting.networks import find_networks
 for each in find_networks(): print(each.host, each.mark or f"route {each.route}")"""

@@ -46,6 +46,9 @@ from lichen.web.routing import PageRoute
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall
 
+pytestmark = pytest.mark.slow
+
+
 FRIEND = generate_identity(b"\2" * 32)
 STRANGER = generate_identity(b"\3" * 32)
 ENEMY = generate_identity(b"\4" * 32).id

@@ -18,6 +18,9 @@ from lichen.node.runtime.service import Service
 from lichen.sdk import BLOCKS
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 PICTURE = blob_id_from_bytes(bytes(range(32)))
 
 

@@ -18,6 +18,9 @@ from lichen.node.interface.peer import Peer
 from lichen.node.runtime import circle_feeds, feed_limit
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "hello"}
 
 

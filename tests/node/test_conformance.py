@@ -35,6 +35,9 @@ from lichen.wire.events import (
     SendItems,
 )
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 LinkUp = Callable[..., Any]
 Until = Callable[..., Any]

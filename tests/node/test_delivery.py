@@ -19,6 +19,9 @@ from lichen.node.runtime.shell import Shell
 from lichen.store.log import Log, Stored
 from lichen.wire.events import OpenCall
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "The ferry is late."}
 
 

@@ -17,6 +17,9 @@ from lichen.node.errors import ApiError
 from lichen.node.net import sender
 from lichen.store.log.writer import LogWriter
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 LinkUp = Callable[..., Any]
 Until = Callable[..., Any]
@@ -27,6 +30,7 @@ def follow(peer: Any) -> dict[str, Any]:
     return {"type": "contact", "contact": peer.keyring.id, "following": True}
 
 
+@pytest.mark.main_path("peer")
 def test_both_receive_what_either_writes(
     open_peer: OpenPeer, link_up: LinkUp, until: Until
 ) -> None:

@@ -13,6 +13,7 @@ import pytest
 TESTS = Path(__file__).resolve().parent.parent
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.unix("mounts a disk"),
     pytest.mark.needs("root"),
 ]

@@ -22,6 +22,9 @@ from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "hello"}
 
 

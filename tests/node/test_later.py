@@ -10,6 +10,9 @@ import pytest
 from lichen.apps import all_apps
 from lichen.node.logs import log
 
+pytestmark = pytest.mark.slow
+
+
 LISTING_MODULES = (
     sys.executable,
     "-c",

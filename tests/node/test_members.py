@@ -33,6 +33,7 @@ from lichen.store.views.backlog_turns import TURN_S, BacklogTurns
 from lichen.web.rendering import Renderer
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.anyio,
     pytest.mark.skipif(sys.platform == "win32", reason="Windows hosts nobody"),
 ]

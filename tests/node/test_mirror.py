@@ -11,6 +11,8 @@ from lichen.features.offline import sync
 from lichen.features.offline.api import Sync
 from lichen.node.runtime.apps import run_app_work
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,6 +12,9 @@ import pytest
 
 from lichen.node.interface.processes import run_limited
 
+pytestmark = pytest.mark.slow
+
+
 NEWLINE = os.linesep.encode()
 
 

@@ -30,6 +30,9 @@ from lichen.store.local import Local
 from lichen.store.lock import DirectoryLock
 from lichen.store.store import Store
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Start = Callable[..., Any]

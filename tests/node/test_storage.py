@@ -10,6 +10,9 @@ from lichen.features.offline import sync
 from lichen.features.offline.api import Sync
 from lichen.node.runtime import feed_limit
 
+pytestmark = pytest.mark.slow
+
+
 LONG = {"type": "post", "text": "x" * 7000}
 
 

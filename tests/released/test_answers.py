@@ -10,6 +10,9 @@ from releases import Release
 from replay import Machine, ask_server
 from saved_answers import differences
 
+pytestmark = pytest.mark.slow
+
+
 LINES_MAX = 4
 """Differences that are printed for one question."""
 

@@ -15,6 +15,9 @@ from replay import Machine, until
 
 from street import Neighbour, Street, sync
 
+pytestmark = pytest.mark.slow
+
+
 FRIDAY, SATURDAY, SUNDAY = (f"2026-06-{day} 10:00" for day in (19, 20, 21))
 
 

@@ -9,7 +9,7 @@ from replay import Machine, Peer
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.recipients import GROUP_SCHEME, Recipient
 
-pytestmark = pytest.mark.parametrize("release", since("b76538dc"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("b76538dc"), ids=str)]
 
 
 def keys_that_open(release: Release, peer: Peer, message: str) -> list[str]:

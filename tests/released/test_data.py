@@ -8,6 +8,9 @@ from replay import Machine, until
 
 from lichen.api.pause import SENTENCES
 
+pytestmark = pytest.mark.slow
+
+
 POST = ["post", "Years later"]
 CHECK = ["fsck", "--full", "--blobs"]
 

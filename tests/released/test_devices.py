@@ -5,6 +5,8 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("release", since("d883760c"), ids=str)
 def test_browsers_stay_signed_in_unless_they_were_revoked(

@@ -4,6 +4,9 @@ import pytest
 from releases import Release
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
+
 WITHOUT_EXPENSES = Release("f7ebb7a9")
 
 

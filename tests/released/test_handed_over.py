@@ -10,6 +10,8 @@ import pytest
 from releases import Release, segment_of, since
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
 def test_the_new_owner_has_all_work_and_goes_on_in_private(

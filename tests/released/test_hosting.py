@@ -11,7 +11,10 @@ from hosted_phone import Phone, start_host
 from releases import Release, segment_of, since
 from replay import Machine, Peer, until
 
-pytestmark = pytest.mark.parametrize("release", since("b76538dc"), ids=str, scope="module")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("release", since("b76538dc"), ids=str, scope="module"),
+]
 
 WELCOME = "Welcome to the street"
 

@@ -10,7 +10,10 @@ from outbox_items import result_of
 from releases import Release, segment_of, since
 from replay import Machine, Peer, until
 
-pytestmark = pytest.mark.parametrize("release", since("a7f43747"), ids=str, scope="module")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("release", since("a7f43747"), ids=str, scope="module"),
+]
 
 RESTORE = ["restore", "hana-stick", "--words", "hana-words.txt"]
 CHECK = ["fsck", "--full", "--blobs"]

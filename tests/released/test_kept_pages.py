@@ -13,7 +13,7 @@ from hosted_phone import Phone, start_host
 from releases import Release, segment_of, since
 from replay import Machine
 
-pytestmark = pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)]
 
 
 def renew_without_loss(fetch: kept_copy.Fetch, held: dict[str, Any]) -> dict[str, Any]:

@@ -7,7 +7,10 @@ from PIL import Image
 from releases import Release, segment_of, since
 from replay import Machine, Peer
 
-pytestmark = pytest.mark.parametrize("release", since("a7f43747"), ids=str, scope="module")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("release", since("a7f43747"), ids=str, scope="module"),
+]
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,10 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
-pytestmark = pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str, scope="module")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str, scope="module"),
+]
 
 
 @pytest.mark.parametrize(("home", "origin"), [("laptop", "saved"), ("newcomer", "default")])

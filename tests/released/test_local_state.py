@@ -9,6 +9,8 @@ from PIL import Image
 from releases import Release, segment_of
 from replay import Machine, Peer, browser_at
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def anna(shared_machine: Machine) -> Peer:

@@ -9,6 +9,8 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("release", since("a7f43747"), ids=str)
 def test_a_saved_push_and_a_new_one_move_the_branch(release: Release, machine: Machine) -> None:

@@ -4,6 +4,8 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("days", "is_due"), [(6, False), (8, True)])
 @pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)

@@ -8,7 +8,7 @@ from outbox_items import Browser, browser_key, result_of
 from releases import Release, since
 from replay import Machine, until
 
-pytestmark = pytest.mark.parametrize("release", since("a7f43747"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("a7f43747"), ids=str)]
 
 
 def repeat_items(browser: Browser, sent: dict[str, Any]) -> None:

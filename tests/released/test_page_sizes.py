@@ -4,6 +4,7 @@ from contextlib import closing
 from pathlib import Path
 
 import apsw
+import pytest
 from releases import Release
 
 from lichen.feed.formats.classic import ClassicFormat
@@ -11,6 +12,9 @@ from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.repair import Repair
 from lichen.store.maintenance.report import Damage, Depth
 from lichen.store.verification.signatures import SignatureThreads
+
+pytestmark = pytest.mark.slow
+
 
 RELEASE = Release("f7ebb7a9")
 FORMATS = {"classic": ClassicFormat()}

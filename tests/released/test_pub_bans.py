@@ -14,6 +14,8 @@ from replay import LOOPBACK, Machine, until
 
 from lichen.api.pause import SENTENCES
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
 def test_bans_hold_until_the_operator_lifts_them(release: Release, machine: Machine) -> None:

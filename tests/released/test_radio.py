@@ -10,7 +10,10 @@ from replay import Machine, attempts, until
 
 from lichen.features.radio.ledger import Ledger
 
-pytestmark = pytest.mark.parametrize("release", since("d883760c"), ids=str, scope="module")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("release", since("d883760c"), ids=str, scope="module"),
+]
 
 
 def test_the_modem_keeps_its_settings(shared_machine: Machine) -> None:

@@ -10,6 +10,8 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)
 def test_the_repository_is_whole_without_the_former_maintainer(

@@ -8,7 +8,7 @@ import pytest
 from releases import Release, since
 from replay import Machine
 
-pytestmark = pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)]
 
 
 def test_saved_bills_are_settled_and_none_is_entered_twice(

@@ -6,6 +6,9 @@ from pathlib import Path
 import pytest
 from saved_feeds import Reader, reading
 
+pytestmark = pytest.mark.slow
+
+
 SATURDAY_MS = 1_781_949_600_000
 """20 June 2026, 10:00 UTC."""
 

@@ -22,7 +22,7 @@ from outbox_browser import count_items, signed_in_page, write_outbox
 from releases import Release, segment_of, since
 from replay import Machine, Peer, until
 
-pytestmark = pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)]
 
 PEOPLE = ("anna", "ben", "cleo")
 

@@ -7,6 +7,8 @@ from saved_feeds import Reader, reading
 
 from lichen.apps.market.paths import expenses_path
 
+pytestmark = pytest.mark.slow
+
 
 def settlement(reader: Reader) -> tuple[dict[str, float], set[str]]:
     """Return the balances of Lane, and who must update before all shares count."""

@@ -6,6 +6,8 @@ from typing import Any
 import pytest
 from saved_feeds import Reader, reading
 
+pytestmark = pytest.mark.slow
+
 
 def history(reader: Reader, branch: str = "main") -> list[str]:
     """Return the titles of a branch's commits, oldest first."""

@@ -13,7 +13,7 @@ from replay import LOOPBACK, Machine, Server
 
 from lichen.api.pause import SENTENCES
 
-pytestmark = pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("release", since("f2fa3fa7"), ids=str)]
 
 
 @contextmanager

@@ -10,6 +10,9 @@ from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.report import Depth
 from lichen.store.verification.signatures import SignatureThreads
 
+pytestmark = pytest.mark.slow
+
+
 DATABASES = ("log.db", "local.db", "views.db", "private.db")
 
 

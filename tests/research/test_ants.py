@@ -14,6 +14,8 @@ from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
 from lichen.research.rng import ArrayRng
 
+pytestmark = pytest.mark.slow
+
 
 def test_the_law_is_the_mean_of_many_runs() -> None:
     means = np.repeat((0.5, 0.1), 60)

@@ -37,6 +37,9 @@ from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
 from lichen.research.rng import ArrayRng
 
+pytestmark = pytest.mark.slow
+
+
 NETS = {
     "regular": random_regular(3000, 5, ArrayRng(1, "a")),
     "hubs": scale_free(3000, 2, ArrayRng(1, "b")),

@@ -16,6 +16,9 @@ from lichen.lab.failures.scenario import Chart, Defaults, Result
 from lichen.lab.labels import spell_out
 from lichen.research import parallel
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 

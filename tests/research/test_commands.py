@@ -17,6 +17,9 @@ from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.reproduce.catalogue import NAMES
 from lichen.research.reproduce.table import Row
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 

@@ -14,6 +14,8 @@ from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
 from lichen.research.rng import ArrayRng
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("drift", [0.0, 0.2])
 @pytest.mark.parametrize("graph", [clique(60), star(60), grid(20)])

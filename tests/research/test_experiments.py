@@ -22,6 +22,9 @@ from lichen.research.experiments.catalogue import (
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values, perform
 from lichen.research.experiments.topology import best_of_both
 
+pytestmark = pytest.mark.slow
+
+
 SMALL: dict[str, Values] = {
     "topology": {"peers": 120, "loss": 0.05},
     "degree": {"peers": 200},

@@ -31,6 +31,9 @@ from lichen.research.graphs.measures import (
 )
 from lichen.research.rng import ArrayRng
 
+pytestmark = pytest.mark.slow
+
+
 GRAPHS = {
     "ring": ring(60, 4),
     "star": star(40),

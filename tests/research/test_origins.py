@@ -10,6 +10,9 @@ from msgspec.structs import replace
 from lichen.research.reproduce import jobs, stigmergy
 from lichen.research.reproduce.table import EXACT, Figure, at_most
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 COMMAND = ("lab", "reproduce", "stigmergy/traces", "--jobs", "1")
 

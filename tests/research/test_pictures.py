@@ -25,6 +25,9 @@ from lichen.research.rng import ArrayRng
 from lichen.research.sweeps import plan
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 ENGLISH = words_for("en")
 

@@ -28,6 +28,9 @@ from lichen.research.reproduce.table import (
     within_share,
 )
 
+pytestmark = pytest.mark.slow
+
+
 MANUAL = Path(__file__).parents[2] / "docs/explanation/lab.md"
 
 

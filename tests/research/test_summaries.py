@@ -3,6 +3,7 @@
 import re
 
 import msgspec
+import pytest
 
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import ResultRow, Run, Values, perform
@@ -10,6 +11,9 @@ from lichen.research.report.labels import cell, run_label
 from lichen.research.report.page import report
 from lichen.research.report.summaries import summary
 from lichen.words import words_for
+
+pytestmark = pytest.mark.slow
+
 
 ENGLISH = words_for("en")
 GERMAN = words_for("de")

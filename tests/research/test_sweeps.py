@@ -19,6 +19,9 @@ from lichen.research.experiments.catalogue import FLOOD
 from lichen.research.experiments.experiment import ParameterError, Run, parse_seeds
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 LICHEN = (sys.executable, "-m", "lichen")
 PEERS = [200, 300]

@@ -17,7 +17,7 @@ from lichen.node.runtime.home import Home, load_identity
 from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
 from lichen.store.maintenance.files import RESTORING_FILE
 
-pytestmark = pytest.mark.unix("Windows runs no server")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows runs no server")]
 
 
 def run(home: Path, *words: object) -> list[Any]:

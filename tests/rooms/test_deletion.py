@@ -17,7 +17,7 @@ from peers import PeerError, wait_until
 
 from lichen.feed.refs import blob_id_from_bytes
 
-pytestmark = pytest.mark.unix("Windows runs no pub")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows runs no pub")]
 
 
 class Scene(NamedTuple):

@@ -36,7 +36,7 @@ from lichen.rooms.policy import Role
 from lichen.web.listeners import listen
 
 __all__ = ["open_peer", "umask", "until"]
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 HERE = "127.0.0.1"
 STARTED = re.compile(r'(?:loops\.start|start_once|keep_running|app_loop)\(\s*"([^"]+)"')

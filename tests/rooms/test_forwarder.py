@@ -26,6 +26,9 @@ from lichen.system.processes import raise_file_limit
 from lichen.web.listeners import listen
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["open_peer", "umask", "until"]
 ANA, BEN = (greeting_for(f"{label}.127.0.0.1") for label in ("ana", "ben"))
 Pair = tuple[socket.socket, socket.socket]

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = [pytest.mark.unix("mounts a disk"), pytest.mark.needs("root")]
+pytestmark = [pytest.mark.slow, pytest.mark.unix("mounts a disk"), pytest.mark.needs("root")]
 
 SCRIPT = Path(__file__).with_name("full_disk.py")
 HELPERS = [str(SCRIPT.parents[1] / folder) for folder in ("js", "support")]

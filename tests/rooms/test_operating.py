@@ -35,7 +35,7 @@ from lichen.store.errors import DISK_FULL, READ_ONLY
 from lichen.store.lock import DirectoryLock, is_locked
 from lichen.store.maintenance.trouble import Trouble
 
-pytestmark = pytest.mark.unix("Windows runs no server")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows runs no server")]
 
 
 @pytest.mark.parametrize("kind", ["room", "pub"])

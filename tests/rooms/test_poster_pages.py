@@ -27,6 +27,9 @@ from lichen.program import web_server as web
 from lichen.rooms.policy import Role
 from lichen.words.words import DAY_S
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["open_peer", "umask", "until"]
 
 CONNECT = "/network/connect"

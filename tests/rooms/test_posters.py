@@ -24,6 +24,9 @@ from lichen.people.names import names_of
 from lichen.people.suggestions import people_called, people_named
 from lichen.rooms.policy import Role
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["open_peer", "umask", "until"]
 
 

@@ -21,6 +21,8 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.rooms.site import Site, parse_url
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def run(capsys: pytest.CaptureFixture[str]) -> Iterator[Any]:

@@ -13,6 +13,8 @@ from lichen.rooms import limits
 from lichen.rooms.relay.calls import METHODS
 from lichen.wire.events import EndCall
 
+pytestmark = pytest.mark.slow
+
 
 async def test_tunnel_names_the_true_origin_and_ends_at_both_ends(at: Any) -> None:
     member, stranger = await at.caller(), await at.caller(None)

@@ -21,6 +21,9 @@ from lichen.rooms import limits
 from lichen.rooms.policy import Role
 from lichen.rooms.relay import calls
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["open_peer", "umask", "until"]
 
 

@@ -7,8 +7,12 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
 from peers import CALL_S_MAX, wait_until
 from ports import reserve_port
+
+pytestmark = pytest.mark.slow
+
 
 GUIDE = Path(__file__).parents[2] / "docs/guides/rooms.md"
 

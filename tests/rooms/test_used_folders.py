@@ -16,7 +16,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.runtime.home import Home, write_secret
 from lichen.store.lock import DirectoryLock
 
-pytestmark = pytest.mark.unix("Windows runs no pub")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows runs no pub")]
 
 PUB = generate_identity(bytes([71]) * 32)
 MEMBER = generate_identity(bytes([72]) * 32).id

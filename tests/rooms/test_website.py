@@ -18,6 +18,9 @@ from lichen.rooms.website.visit import status_of
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.web import limits as web_limits
 
+pytestmark = pytest.mark.slow
+
+
 HTTP = HttpClient(Route(), allows_loopback=True)
 
 

@@ -12,6 +12,9 @@ from pathlib import Path
 import forking
 import pytest
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = Path(__file__).resolve().parents[2]
 SAVED = Path(__file__).with_name("public.txt").read_text("utf-8")
 LAZY_MODULES = ("lichen.sdk", "lichen.sdk.web", "lichen.sdk.cli")

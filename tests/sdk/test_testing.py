@@ -13,6 +13,8 @@ import pytest
 from lichen.sdk import ApiError, App, Call, Connection, FoldRow, JsonValue, Peer, answer, testing
 from lichen.sdk.testing import peers
 
+pytestmark = pytest.mark.slow
+
 
 def test_two_peers_in_three_lines() -> None:
     with peers() as (ana, bo):

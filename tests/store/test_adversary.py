@@ -23,6 +23,9 @@ from lichen.feed.message import RawMessage
 from lichen.store.ingest import IngestResult
 from lichen.store.store import Store
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStoreIn = Callable[[], AbstractContextManager[Store]]
 Feeds = list[list[RawMessage]]

@@ -20,6 +20,9 @@ from lichen.store.schema import Schema, open_for_writing
 from lichen.store.store import Store
 from lichen.store.views.base import ContactsView, IndexView
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
 FORGER = FeedId("@" + "C" * 43 + "=.ed25519")

@@ -7,10 +7,15 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage
 from lichen.store.store import Binding, Store
 from lichen.store.views import base_views
+
+pytestmark = pytest.mark.slow
+
 
 ROUNDS = 4
 

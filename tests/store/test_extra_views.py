@@ -28,6 +28,9 @@ from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.rows import ViewsFile, decode_row, log_rows
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
 FILE = "boxes.db"

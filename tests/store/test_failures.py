@@ -17,6 +17,9 @@ from lichen.store.errors import StoreReadFailed, StoreWriteFailed
 from lichen.store.store import Store
 from lichen.store.views.tables import VIEWS_SCHEMA
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
 

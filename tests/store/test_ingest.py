@@ -18,6 +18,9 @@ from lichen.store.ingest.decision import BatchAnswer
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("peer")]
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStoreIn = Callable[[], AbstractContextManager[Store]]
 

@@ -14,6 +14,9 @@ from lichen.store.maintenance.files import SCHEMAS
 from lichen.store.schema import Schema, open_for_writing
 from lichen.store.store import Store
 
+pytestmark = pytest.mark.slow
+
+
 OLDER = [
     pytest.param(name, version, id=f"{name}-{version}")
     for name, schema in SCHEMAS.items()

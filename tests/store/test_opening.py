@@ -24,6 +24,9 @@ from lichen.store.log import LOG_SCHEMA
 from lichen.store.store import Binding, Store, read_binding
 from lichen.system.permissions import is_exposed
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
 

@@ -19,6 +19,9 @@ from lichen.store.views.base import IndexView
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.rows import ViewsFile, log_rows
 
+pytestmark = pytest.mark.slow
+
+
 OpenStore = Callable[..., Store]
 FTS_TABLES = ("search", "search_names")
 WAIT_S = 60

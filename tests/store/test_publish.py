@@ -29,6 +29,9 @@ from lichen.store.store import Store
 from lichen.store.verification.chainer import Chainer
 from lichen.store.verification.signatures import SignatureThreads
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("peer")]
+
+
 MakeAuthor = Callable[[int], Any]
 NOW_MS = 1.6e12
 

@@ -21,6 +21,9 @@ from lichen.store.views.base import BLOCK, IndexView
 from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import forking
 import pytest
 
-pytestmark = pytest.mark.unix("it forks, and Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("it forks, and Windows cannot host")]
 
 Play = Callable[[object], list[str]]
 """Plays a line or a seed, fails for a broken promise, and returns the refusals."""

@@ -14,6 +14,8 @@ from lichen.node.net import local
 from lichen.node.runtime.home import Home, load_identity
 from lichen.system import sockets
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:

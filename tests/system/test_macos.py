@@ -12,6 +12,9 @@ import truststore
 from lichen.node.interface.processes import run_limited
 from lichen.system import processes, sockets
 
+pytestmark = pytest.mark.slow
+
+
 HOG = "import time; kept = b'x' * (200 << 20); print('fits', flush=True); time.sleep({})"
 
 

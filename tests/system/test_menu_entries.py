@@ -16,7 +16,7 @@ from lichen.node.runtime.autostart import LOGO
 from lichen.system import files, local_network
 from lichen.system.desktop import macos, services, windows, xdg
 
-pytestmark = pytest.mark.unix("shell scripts, and quotes in file names")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("shell scripts, and quotes in file names")]
 
 ODD = 'Zoë\'s "50%u" $HOME `id` a\\b'
 ECHO = (sys.executable, "-c", "import os, sys; print(ascii([os.getenv('LANG'), *sys.argv[1:]]))")

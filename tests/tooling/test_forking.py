@@ -12,6 +12,9 @@ import pytest
 import timeouts
 from sizes import IS_FULL
 
+pytestmark = pytest.mark.slow
+
+
 CAN_FORK = sys.platform == "linux" and not IS_FULL
 INHERITED = """
 import atexit, os, sys, threading, time

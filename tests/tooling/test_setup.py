@@ -7,6 +7,9 @@ from pathlib import Path
 import pytest
 import sizes
 
+pytestmark = pytest.mark.slow
+
+
 PROJECT = Path(__file__).resolve().parents[2]
 
 

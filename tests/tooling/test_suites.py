@@ -9,16 +9,13 @@ from pathlib import Path
 
 import needs
 import pytest
-from plugins.suites import is_in, read_lists
 
 from lichen import apps, features
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("suites")]
+
+
 TESTS = Path(__file__).resolve().parents[1]
-LISTS = read_lists(TESTS.parent)
-SAMPLE_LISTS = """
-main_paths.sample = ["browser/test_story.py::test_story", "feed/test_long.py::test_case[a]"]
-slow = ["browser", "crash", "feed/test_long.py"]
-"""
 FILES = {
     "feed/test_plain.py": """
 def test_unit(): pass
@@ -37,16 +34,36 @@ CASES = sliced("ab", 2)
 def test_indirect(): pass
 """,
     "browser/test_story.py": """
+pytestmark = pytest.mark.slow
+@pytest.mark.main_path("sample")
 def test_story(): pass
 def test_story_end(): pass
 """,
     "feed/test_long.py": """
-@pytest.mark.parametrize("case", "ab")
+pytestmark = [pytest.mark.slow]
+@pytest.mark.parametrize("case", [pytest.param("a", marks=pytest.mark.main_path("sample")), "b"])
 def test_case(case): pass
 """,
-    "crash_reports/test_new.py": "def test_unlisted(): pass",
-    "crash/test_cuts.py": "def test_cut(): pass",
+    "feed/test_mixed.py": """
+def test_unmarked(): pass
+@pytest.mark.slow
+def test_marked(): pass
+""",
+    "crash/test_cuts.py": """
+pytestmark = pytest.mark.slow
+def test_cut(): pass
+""",
 }
+LISTING_PARTS = """
+import sys, pytest
+class Listing:
+    def pytest_collection_finish(self, session):
+        for item in session.items:
+            for marker in item.iter_markers("main_path"):
+                print("\\nmain path of", *marker.args)
+sys.exit(pytest.main(["--suite=quick", "--collect-only", *sys.argv[1:]], plugins=[Listing()]))
+"""
+"""Prints the part that each main path of the first suite shows."""
 
 
 def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, str], str]:
@@ -56,7 +73,6 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
         file = project / "tests" / name
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(f"import pytest\n{text}")
-    (project / "tests" / "suites.toml").write_text(SAMPLE_LISTS)
     options = ("-v", "-oaddopts=", "-ppytest_timeout", "-pplugins.suites", f"--suite={suite}")
     output = subprocess.run(
         [sys.executable, "-m", "pytest", "--disable-plugin-autoload", *options],
@@ -73,7 +89,7 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
 def test_the_first_suite_runs_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
     outcomes, output = run_suite(tmp_path, "quick")
     passed = dict.fromkeys(
-        ("unit", "sliced[a]", "whole", "indirect", "case[a]", "unlisted"), "PASSED"
+        ("unit", "sliced[a]", "whole", "indirect", "case[a]", "unmarked"), "PASSED"
     )
     assert outcomes == passed | {"story": "SKIPPED"}
     assert re.search(
@@ -83,7 +99,7 @@ def test_the_first_suite_runs_what_it_can_and_names_the_rest(tmp_path: Path) -> 
 
 def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_path: Path) -> None:
     outcomes, _ = run_suite(tmp_path, "systems", LICHEN_SLICE="1", CI="true")
-    passed = dict.fromkeys(("cut", "sliced[b]", "indirect", "case[b]"), "PASSED")
+    passed = dict.fromkeys(("cut", "marked", "sliced[b]", "indirect", "case[b]"), "PASSED")
     assert outcomes == passed | {"needy": "ERROR", "story_end": "ERROR"}
 
 
@@ -96,25 +112,15 @@ def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Pat
     assert "would miss ['tests/test_lost.py::test_lost']" in output
 
 
-def test_the_slow_places_exist() -> None:
-    assert [path for path in LISTS.slow if not (TESTS / path).exists()] == []
-
-
-def test_every_app_and_feature_has_a_main_path() -> None:
-    parts = [package.rpartition(".")[2] for package in apps.PACKAGES]
-    parts += [*features.NAMES, "browser", "demo", "interop"]
-    assert [part for part in parts if not LISTS.main_paths.get(part)] == []
-
-
-def test_the_first_suite_has_every_main_path() -> None:
-    """One would be missing if it were renamed, marked as a campaign, or in need of a server."""
-    paths = LISTS.all_main_paths()
-    files = sorted({path.partition("::")[0] for path in paths})
-    command = [sys.executable, "-m", "pytest", "--suite=quick", "--collect-only", *files]
+def test_the_first_suite_has_a_main_path_of_every_app_and_feature() -> None:
+    """One would be missing if it were deleted, marked as a campaign, or in need of a server."""
+    files = [file for file in TESTS.rglob("test_*.py") if b"mark.main_path" in file.read_bytes()]
+    command = [sys.executable, "-c", LISTING_PARTS, *files]
     variables = os.environ | {"PYTEST_ADDOPTS": "", "LICHEN_SLICE": "0"}
     output = subprocess.check_output(command, cwd=TESTS, env=variables, text=True)
-    tests = re.findall(r"(?m)^tests/(.+)", output)
-    assert [path for path in paths if not any(is_in(path, test) for test in tests)] == []
+    parts = {package.rpartition(".")[2] for package in apps.PACKAGES}
+    parts |= {*features.NAMES, "browser", "demo", "interop"}
+    assert parts - {*re.findall(r"(?m)^main path of (.+)", output)} == set()
 
 
 @pytest.mark.parametrize(

@@ -24,6 +24,7 @@ from lichen.system import android, features
 from lichen.system.sockets import duplicate
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.unix("Android has the kernel of Linux"),
     pytest.mark.usefixtures("on_android"),
 ]

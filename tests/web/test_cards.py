@@ -10,6 +10,9 @@ import pytest
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.web import navigation, rendering
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 
 

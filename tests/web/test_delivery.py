@@ -17,6 +17,9 @@ from lichen.web import delivery
 from lichen.web.data.readonly import PublicScriptPeer
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "The ferry is late."}
 
 

@@ -12,6 +12,9 @@ from hypothesis import strategies as st
 from lichen.web.faces import FACES_MAX, face_svg
 from lichen.web.faces.colours import PALETTES
 
+pytestmark = pytest.mark.slow
+
+
 KEYS = st.binary(min_size=32, max_size=32)
 
 

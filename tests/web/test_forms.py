@@ -19,6 +19,9 @@ from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.web import limits
 from lichen.web.forms import FormDeduplicator
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 FORM = {"text": "hello", "act": "publish", "once": "a-word"}
 

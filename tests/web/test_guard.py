@@ -18,6 +18,9 @@ from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live
 from lichen.web.routing import PageRoute
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
 """The routes that need no session: login, and files that are the same for everybody."""

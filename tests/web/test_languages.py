@@ -25,6 +25,9 @@ from lichen.web.text.templates import ngettext
 from lichen.words import LANGUAGES, words_for
 from lichen.words.pseudo import pseudolocalize
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 KEPT = re.compile(
     r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, circles, listen, off"

@@ -19,6 +19,9 @@ from lichen.web.live import PING, Live
 from lichen.web.navigation import Places
 from lichen.words import N_, words_for
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 Ask = Callable[[Visit], Awaitable[Any]]
 SOON_S = 20.0

@@ -18,6 +18,9 @@ from lichen.web.map import NODES_MAX, Neighbour, Node, Plan, Spore, draw_map, la
 from lichen.web.rendering import Renderer
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Box = tuple[float, float, float, float]
 # The space that a name and the line below it take.
 LABEL_WIDTH = 112.0

@@ -8,6 +8,9 @@ import pytest
 
 from lichen.web.text.markdown import PATHS, PICTURES_MAX, TEXT_CHARACTERS_MAX, plain, render
 
+pytestmark = pytest.mark.slow
+
+
 inspect = runpy.run_path(str(Path(__file__).with_name("inert.py")))["inspect"]
 
 KEY = "+MDEgxFBU1cqQ/gsr1m0ISOda5K3F3B60Rg9yudbYNc="

@@ -14,6 +14,9 @@ from lichen.web.navigation import Tab
 from lichen.web.rendering import Renderer
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 NEEDS_GIT = pytest.mark.unix("hosts git")
 ALWAYS = ["/", "/private", "/circles", "/people", "/network"]

@@ -11,7 +11,7 @@ from lichen.node.interface.page import Visit, Watch
 from lichen.program.web_server import open_web
 from lichen.web import limits
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 class Page:

@@ -12,6 +12,9 @@ from lichen.feed.boxes.links import reveals_key
 from lichen.node.runtime import key_guard
 from lichen.node.runtime.key_guard import KeyRefused
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 BLOB = f"&{'A' * 43}=.sha256"
 KEY = f"ab+/{'c' * 38}A="

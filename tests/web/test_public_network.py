@@ -17,6 +17,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.context import UNSIGNED_NAME
 from lichen.node.runtime.public_network import SETTING
 
+pytestmark = pytest.mark.slow
+
+
 SWITCH = "/settings/public-network"
 AWAY = 'We are "away"\nuntil <the> 14th'
 POST = {"text": AWAY, "act": "publish"}

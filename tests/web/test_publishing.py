@@ -19,6 +19,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.signing.status import DUTIES_WAIT, GUARD_WAITS
 from lichen.program.commands import allow_publishing as identity
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 OVERRIDE_WORDS = SENTENCES["guard"]

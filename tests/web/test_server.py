@@ -26,6 +26,9 @@ from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.program import web_server as web
 
+pytestmark = pytest.mark.slow
+
+
 WAIT_S_MAX = 60.0
 
 

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -29,6 +30,9 @@ from lichen.wire.events import (
     SendItems,
     WireEvent,
 )
+
+pytestmark = pytest.mark.slow
+
 
 LEFT = 0
 RIGHT = 1

@@ -13,6 +13,9 @@ from lichen.words.catalogue import CatalogueError, parse_catalogue, read_catalog
 from lichen.words.languages import RIGHT_TO_LEFT
 from lichen.words.words import isolate_parts
 
+pytestmark = pytest.mark.slow
+
+
 COLLECT = runpy.run_path(str(Path(__file__).with_name("collect.py")))
 CATALOGUES = sorted(COLLECT["SOURCE"].rglob("locale/*.po"))
 TRANSLATED = sorted({path.stem for path in CATALOGUES})

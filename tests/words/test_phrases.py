@@ -11,6 +11,9 @@ from hypothesis import strategies as st
 import lichen
 from lichen.words import N_, N_many, Phrase, parse_phrase, phrase_of, words_for
 
+pytestmark = pytest.mark.slow
+
+
 SOURCE = Path(lichen.__file__).parent
 GERMAN = words_for("de")
 KIND = N_("The message {id} is not available here.", id="%x")

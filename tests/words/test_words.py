@@ -11,6 +11,9 @@ from babel import Locale
 from lichen.words import LANGUAGES, Words, add_locale, words, words_for
 from lichen.words.catalogue import CatalogueError
 
+pytestmark = pytest.mark.slow
+
+
 NOON_S = 1_700_000_000.0  # Tuesday, 14 November 2023, 23:13:20 in Berlin
 MINUTE_S = 60.0
 HOUR_S = 3600.0

@@ -12,6 +12,9 @@ import pytest
 from lichen.api.ssb_server.query import reader, rules
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 Open = Callable[..., Any]
 ROOT = "%" + "R" * 42 + "A=.sha256"
 SEQUENCE = {"$map": ["value", "sequence"]}

@@ -22,6 +22,9 @@ from lichen.node.interface.app import Binary
 from lichen.node.runtime.service import Service
 from lichen.store.errors import BlobRefused
 
+pytestmark = pytest.mark.slow
+
+
 POST = {"type": "post", "text": "hello"}
 
 

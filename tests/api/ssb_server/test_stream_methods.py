@@ -16,6 +16,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.store.views.rows import LATE, FoldRow
 
+pytestmark = pytest.mark.slow
+
+
 Open = Callable[..., Any]
 ROOT = "%" + "R" * 42 + "A=.sha256"
 REPLY = {"type": "post", "root": ROOT}

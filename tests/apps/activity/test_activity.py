@@ -16,6 +16,8 @@ from lichen.node.interface.paths import segment_of
 from lichen.store.views.queries import LimitedViews
 from lichen.store.views.rows import decode_row
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=[1_000, 1], ids=["from-the-log", "by-links"])
 def either_way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -52,6 +54,7 @@ def mention(site: Any, author: Any, text: str = "Hello", **more: Any) -> Any:
     return author.write(type="post", text=text, mentions=[{"link": site.own}], **more)
 
 
+@pytest.mark.main_path("activity")
 @pytest.mark.usefixtures("either_way")
 def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:

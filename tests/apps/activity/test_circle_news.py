@@ -16,6 +16,8 @@ from lichen.sdk import N_, ActivityItem, MsgId, Subscription, words_for
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 class Lane:
     """Ana is the steward, and Ben is notified."""

@@ -16,6 +16,9 @@ from lichen.apps.activity.hook import HookOutlet
 from lichen.node.runtime import loops
 from lichen.sdk import ApiError, Peer
 
+pytestmark = pytest.mark.slow
+
+
 ODD = "--help $(echo a) ; {summary} {name}"
 
 

@@ -23,6 +23,9 @@ from lichen.sdk import Push
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 PATH = "/activity/settings"
 RENEWAL = "/activity/subscription"
 

@@ -20,6 +20,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.sdk.web import Visit
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 BLOB = "&" + "B" * 42 + "A=.sha256"
 HOUR_MS = 3_600_000
 

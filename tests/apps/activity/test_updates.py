@@ -22,6 +22,9 @@ from lichen.sdk.testing import peers
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
 from lichen.words import N_
 
+pytestmark = pytest.mark.slow
+
+
 FEED = feed_id_from_bytes(bytes(32))
 KEY = msg_id_from_bytes(bytes(32))
 DAY_MS = 86_400_000

@@ -9,6 +9,9 @@ from lichen.apps.articles.content import TEXT_BYTES_MAX
 from lichen.apps.articles.pages import WRITE, path_of
 from lichen.feed.refs import blob_id_from_bytes
 
+pytestmark = pytest.mark.slow
+
+
 LONG = (
     "[far][end]\n\n"
     + ("## A\n### B\n**Clay** " + "and straw " * 90 + "\n\n```\none\n\ntwo\n```\n\n") * 20
@@ -16,6 +19,7 @@ LONG = (
 )
 
 
+@pytest.mark.main_path("articles")
 def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         annas = writer(1), writer(2)

@@ -4,10 +4,13 @@ import re
 from typing import Any
 
 import apsw
+import pytest
 
 from lichen.apps.bookmarks.view import TagsView
 from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import log_rows
+
+pytestmark = pytest.mark.main_path("bookmarks")
 
 
 def test_bookmarks_are_private(visit: Any, writer: Any) -> None:

@@ -15,6 +15,9 @@ from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 DATES = "2099-01-01", "2099-01-02"
 
 

@@ -25,6 +25,9 @@ from lichen.apps.circles.polls import actions, closes, deadlines
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 
 

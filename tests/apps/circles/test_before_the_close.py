@@ -17,6 +17,9 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk.cli import Output
 from lichen.sdk.testing import Response, RunningPeer
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 Skip = Callable[[float], None]
 ENOUGH = "Enough have pledged (not final yet)"

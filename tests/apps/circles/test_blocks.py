@@ -16,6 +16,9 @@ from lichen.node.private.group_keys import GroupKeys
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 
 

@@ -15,6 +15,9 @@ from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 DATES = ("2099-05-17", "2099-05-18", "2099-05-19")
 

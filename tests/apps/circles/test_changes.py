@@ -18,6 +18,9 @@ from lichen.apps.circles.wording import Wording
 from lichen.sdk.cli import WORDS
 from lichen.sdk.testing import RunningPeer
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 Skip = Callable[[float], None]
 

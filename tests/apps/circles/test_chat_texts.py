@@ -1,11 +1,14 @@
 """The messages and the members of a circle's chat, as other pages show them."""
 
+import pytest
 from circle_scenes import found_circle, text_of
 
 from lichen.appkit.private_requests import ListGroups
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_message_is_shown_as_it_was_typed(trio: list[RunningPeer]) -> None:

@@ -18,6 +18,9 @@ from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.words import Words
 
+pytestmark = pytest.mark.slow
+
+
 UPDATES = "/activity?kind=update"
 
 

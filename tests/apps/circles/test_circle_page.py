@@ -2,12 +2,16 @@
 
 import re
 
+import pytest
 from circle_scenes import answer, ask, found_circle, refused, text_of, until
 
 from lichen.apps.circles import api
 from lichen.feed.uris import to_uri
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import message_of, segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 

@@ -14,6 +14,9 @@ from lichen.apps.circles.commands import lines
 from lichen.cli.exits import Exit
 from lichen.sdk.cli import Output, short_id
 
+pytestmark = pytest.mark.slow
+
+
 HOSTILE = "a\x1b[2J\u202eb\nPassed"
 
 
@@ -45,6 +48,7 @@ def ana(tmp_path: Path) -> Person:
     return Person(tmp_path, "Ana")
 
 
+@pytest.mark.main_path("circles")
 def test_two_people_found_a_circle_and_meet_a_pledge(ana: Person, tmp_path: Path) -> None:
     ben = Person(tmp_path, "Ben")
     mill = ana("circle", "new", "Mill Lane", "--pass", "Consent", "--quorum", "50%")

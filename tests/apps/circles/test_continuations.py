@@ -1,5 +1,6 @@
 """Following a deputy is final, and the members see one street."""
 
+import pytest
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
@@ -10,6 +11,9 @@ from lichen.feed.statements import addressed
 from lichen.sdk import JsonValue, MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 

@@ -14,6 +14,9 @@ from lichen.apps.circles.paths import poll_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 NEW = "/questions/new"
 SkipDays = Callable[[float], None]
 

@@ -16,6 +16,9 @@ from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 NOT_ARRIVING = "The messages of Ana have split in two, so new ones no longer arrive here."
 NOT_REACHING = "Your messages have split in two, so new ones no longer reach Cy."

@@ -1,10 +1,14 @@
 """What a removed member is told, and what becomes of their questions."""
 
+import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk.testing import RunningPeer
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 

@@ -51,6 +51,9 @@ from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Visibility
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
+pytestmark = pytest.mark.slow
+
+
 PEOPLE = crowd(6)
 STEPS = 45
 OF_CIRCLES = (CIRCLE, MEMBER, CLOSE)

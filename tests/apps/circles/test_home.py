@@ -3,11 +3,14 @@
 import re
 from collections.abc import Callable
 
+import pytest
 from circle_scenes import answer, ask, found_circle, text_of
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk.testing import RunningPeer, peers
+
+pytestmark = pytest.mark.slow
 
 
 def cards_of(peer: RunningPeer) -> list[str]:

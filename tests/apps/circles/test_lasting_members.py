@@ -17,6 +17,9 @@ from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 SHIFTS = "2071-01-05 19:00 = 1", "2071-01-12 19:00 = 1"
 MOVING_AWAY = "/circles/moving-away"

@@ -8,6 +8,9 @@ from lichen.feed.refs import feed_id_from_bytes
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 
 

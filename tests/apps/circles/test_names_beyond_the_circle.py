@@ -22,6 +22,9 @@ from lichen.sdk.testing import Response, RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
 
+pytestmark = pytest.mark.slow
+
+
 NAME = "Maria Lopez"
 QUESTION = f"Publish the name @{NAME}?"
 ARTICLE = {"title": "Seeds", "summary": "", "text": "Words", "act": "publish"}

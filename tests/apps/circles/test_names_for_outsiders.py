@@ -16,6 +16,9 @@ from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 CIRCLE_NAMES = re.compile("Okafor|Marsh|Ben|Cleo")
 
 

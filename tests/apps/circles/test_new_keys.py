@@ -16,6 +16,9 @@ from lichen.sdk import Circle
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 SHIFTS = "2071-01-05 19:00 = 1", "2071-01-12 19:00 = 1", "2071-01-19 19:00 = 1"
 

@@ -12,6 +12,8 @@ from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 class Street(NamedTuple):
     ana: RunningPeer

@@ -23,6 +23,8 @@ from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.store.views.statements import StatementsView
 
+pytestmark = pytest.mark.slow
+
 
 class Street:
     """Ana's circle with Ben, in memory."""

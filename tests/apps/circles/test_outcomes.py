@@ -31,6 +31,9 @@ from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE, person
 
 from lichen.apps.circles import api
 
+pytestmark = pytest.mark.slow
+
+
 CASES = {
     *("answers counted", "answers of a member not counted", "second answers refused"),
     *("answers of a former member not counted", "omissions", "streets that had to count"),

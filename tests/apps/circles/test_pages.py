@@ -12,6 +12,9 @@ from lichen.apps.circles.pages import poll as poll_page
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import message_of, segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 HOSTILE = '=cmd|"><img src=x onerror=alert(1)>{name}%s\u202e'
 OPTIONS = {
@@ -80,6 +83,7 @@ def test_a_refused_form_keeps_what_was_typed(trio: Trio) -> None:
     assert (refusal.status, 'value="lots"' in refusal.text) == (400, True)
 
 
+@pytest.mark.main_path("circles")
 def test_a_sign_up_adds_and_drops_one_slot(trio: Trio) -> None:
     ana, ben, _cy = trio
     key = ask(ana, None, "sign-up", "Cake", "Tea")

@@ -21,6 +21,8 @@ from lichen.sdk import ApiError, JsonValue, MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 class Scene(NamedTuple):
     """Ana and two Marias live in a street. The first Maria also sings in Ana's choir."""

@@ -12,6 +12,9 @@ from lichen.feed.statements import addressed
 from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 
 

@@ -2,12 +2,16 @@
 
 import re
 
+import pytest
 from circle_scenes import ask, found_circle, text_of
 
 from lichen.apps.circles.pages import WATCHES
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 SWITCH = "/settings/public-network"
 

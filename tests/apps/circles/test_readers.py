@@ -1,5 +1,6 @@
 """Pages and commands agree on who can read after a removal or a replacement."""
 
+import pytest
 from circle_scenes import found_circle, refused, text_of, until
 
 from lichen.appkit.private_requests import ListGroups
@@ -7,6 +8,9 @@ from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Peers = list[RunningPeer]
 SHUTS_OUT = "This also shuts out those who are not members: Cy"

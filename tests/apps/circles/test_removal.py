@@ -19,6 +19,9 @@ from lichen.sdk import N_, Circle, Groups, Phrase
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Peers = list[RunningPeer]
 
 

@@ -12,6 +12,9 @@ from lichen.sdk import N_, Groups, Phrase
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Peers = list[RunningPeer]
 
 

@@ -2,8 +2,12 @@
 
 import re
 
+import pytest
+
 from lichen.apps.circles import api
 from lichen.sdk.testing import RunningPeer
+
+pytestmark = pytest.mark.slow
 
 
 def counts(peer: RunningPeer) -> list[int]:

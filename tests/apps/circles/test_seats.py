@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import pytest
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
@@ -11,6 +12,9 @@ from lichen.feed.statements import addressed
 from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 Skip = Callable[[float], None]

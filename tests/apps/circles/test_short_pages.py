@@ -1,11 +1,14 @@
 """What a circle's pages fold away, and what they say in place."""
 
+import pytest
 from circle_scenes import found_circle, text_of
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_plus_menus_only_create_and_the_rest_is_on_the_page() -> None:

@@ -10,6 +10,9 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.groups.pages.paths import path_of
 from lichen.sdk.testing import RunningPeer, peers
 
+pytestmark = pytest.mark.slow
+
+
 SEARCH = "/search?q=words+is:private"
 
 

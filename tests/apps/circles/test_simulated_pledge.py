@@ -3,6 +3,11 @@
 import runpy
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
+
 BENCH = Path(__file__).parents[3] / "bench" / "pledges.py"
 
 

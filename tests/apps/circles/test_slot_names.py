@@ -2,11 +2,15 @@
 
 import re
 
+import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import poll_path
 from lichen.sdk.testing import RunningPeer
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 SHIFTS = ("Baar 3.1.2071 10-12 = 2", "Grill 3.1.2071 12-14", "Baar 10.1.2071 10-12 = 2")

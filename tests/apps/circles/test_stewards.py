@@ -1,5 +1,6 @@
 """A steward who leaves, hands over or vanishes, and the pinned notice."""
 
+import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
 from lichen.apps.circles import api
@@ -10,6 +11,9 @@ from lichen.feed.statements import addressed
 from lichen.sdk import JsonValue
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Trio = list[RunningPeer]
 

@@ -12,6 +12,9 @@ from lichen.features.sites import contacts
 from lichen.node.runtime import online_time
 from lichen.sdk.testing import RunningPeer
 
+pytestmark = pytest.mark.slow
+
+
 WAITS = "have not been in touch since the deadline"
 NIGHT_DAYS = 0.9
 

@@ -19,6 +19,9 @@ from lichen.sdk import ApiError, Views
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Trio = list[RunningPeer]
 
 

@@ -15,6 +15,8 @@ from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def pair() -> Iterator[list[RunningPeer]]:

@@ -17,6 +17,9 @@ from lichen.sdk import words_for
 from lichen.sdk.testing import peers
 from lichen.sdk.web import Visit, circle_parts, segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 SUPPER = {"title": "Quince supper", "start": "2131-05-17T18:30", "zone": "UTC"}
 

@@ -13,6 +13,9 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 SWAP = {"title": "Swap", "start": "2131-05-17T18:30", "end": "2131-05-17T21:00", "zone": "Tokyo"}
 
@@ -124,6 +127,7 @@ def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> N
     visit(scene)
 
 
+@pytest.mark.main_path("gatherings")
 def test_sending_again_makes_one_gathering(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
     async def fail_once(_peer: Peer, _contents: Any) -> Any:
         monkeypatch.undo()

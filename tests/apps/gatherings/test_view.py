@@ -11,6 +11,9 @@ from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW, GatheringsVie
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow
 
+pytestmark = pytest.mark.slow
+
+
 KEYS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(200)]
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]
 PLAIN: list[Any] = [None, True, "", "a\0", "b", -1, 2e12, 1e300, [], blob_id_from_bytes(bytes(32))]

@@ -1,10 +1,14 @@
 """Gatherings that another program has encrypted for some people, as Patchwork does."""
 
+import pytest
 from circle_scenes import found_circle, refused, text_of
 
 from lichen.apps.gatherings import api
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 START = {"epoch": 4_000_000_000_000, "tz": "UTC"}
 

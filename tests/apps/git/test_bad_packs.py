@@ -11,6 +11,9 @@ from lichen.apps.git.remote.actions import publish_push
 from lichen.apps.git.repos import checks
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 
 

@@ -16,6 +16,9 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.team.rules import Trust
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 LOWER = "refs/heads/lower"
 TRUNK = "refs/heads/trunk"
 COMMIT = "1" * 40

@@ -14,6 +14,9 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.queries import open_repo
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 FIX = "refs/heads/fix"
 
 

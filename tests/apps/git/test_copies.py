@@ -11,6 +11,9 @@ from peers import wait_until
 from scenes import befriend
 from working import Work, lichen_environment
 
+pytestmark = pytest.mark.slow
+
+
 GUIDES = Path(__file__).resolve().parents[3] / "docs" / "guides"
 WAIT_S = 60
 

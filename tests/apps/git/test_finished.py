@@ -3,8 +3,11 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
 from scenes import befriend
 from working import Work, lichen_environment
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_finished_branch_is_pruned(start_peer: Any, tmp_path: Path) -> None:

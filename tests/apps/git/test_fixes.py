@@ -9,6 +9,8 @@ from lichen.apps.git.app import issue_path
 from lichen.apps.git.pages.frame import repo_path
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 async def open_issue(git_project: Any, title: str = "Leak") -> str:
     created = await git_project.site.call(

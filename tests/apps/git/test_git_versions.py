@@ -11,6 +11,9 @@ from git_objects import Objects
 
 from lichen.apps.git.repos import checks, complaints
 
+pytestmark = pytest.mark.slow
+
+
 WHO = b"T <t@example.org> 1 +0000"
 
 

@@ -40,6 +40,9 @@ from lichen.apps.git.team.republish import stand_ins_for
 from lichen.apps.git.team.rules import Change
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 PEOPLE = [feed_id_from_bytes(bytes([number * 40]) * 32) for number in range(5)]
 FOUNDER = PEOPLE[0]

@@ -19,6 +19,9 @@ from lichen.apps.git.repos.actions import fork_repo
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import message_of
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 FOR_MAIN = "refs/for/main"
 LINES = "".join(f"line {number}\n" for number in range(30))
@@ -94,6 +97,7 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
     visit(scene)
 
 
+@pytest.mark.main_path("git")
 @pytest.mark.parametrize("recps", [None, []], ids=["public", "private"])
 def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None:
     async def scene(site: Any) -> None:

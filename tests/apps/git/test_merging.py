@@ -17,6 +17,9 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.web.data.readonly import PublicScriptPeer
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 FIX = "refs/heads/fix"
 

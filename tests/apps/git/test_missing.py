@@ -13,6 +13,8 @@ from lichen.apps.git.issues import missing, queries
 from lichen.apps.git.pages.frame import repo_path
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
 
 async def missing_of(git_project: Any, kind: str) -> list[Any]:
     await queries.folded(git_project.peer)

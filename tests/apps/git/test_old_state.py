@@ -5,6 +5,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
 from peers import wait_until
 from scenes import befriend
 from working import Work, lichen_environment
@@ -14,6 +15,9 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import is_complete, warnings_of
 from lichen.feed.message import RawMessage
+
+pytestmark = pytest.mark.slow
+
 
 MAIN = "refs/heads/main"
 NO_KEY = "a key that you do not have"

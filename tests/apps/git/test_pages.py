@@ -19,6 +19,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.web.access import feed_url, revoke_feeds
 from lichen.web.data.twins import has_twin
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 HOSTILE = '"><script>alert(1)'
 ADVERTISE = ".git/info/refs?service=git-upload-pack"

@@ -11,6 +11,8 @@ from working import Work, lichen_environment
 from lichen.apps.git.remote import hook_folder
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -> None:
     owner = start_peer()

@@ -13,6 +13,8 @@ from scenes import befriend
 from terminals import on_terminal
 from working import Work, lichen_environment
 
+pytestmark = pytest.mark.slow
+
 
 def lichen(work: Work, *arguments: str, code: int = 0) -> str:
     done = work.run("lichen", "git", *arguments)
@@ -20,6 +22,7 @@ def lichen(work: Work, *arguments: str, code: int = 0) -> str:
     return done.stdout.decode().strip()
 
 
+@pytest.mark.main_path("git")
 def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     maintainer = start_peer()
     contributor = start_peer()

@@ -20,6 +20,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
 from lichen.node.net.blobs import SENT, PeerBlobs
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 
 

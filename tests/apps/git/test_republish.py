@@ -24,6 +24,9 @@ from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.sdk import Peer
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 SIDE = "refs/heads/side"
 WAIT_S = 120

@@ -12,6 +12,9 @@ from lichen.api.tokens import CALLS, create_token
 from lichen.apps.git.issues.queries import open_issue
 from lichen.program.web_server import open_web
 
+pytestmark = pytest.mark.slow
+
+
 BOT = Path(__file__).resolve().parents[3] / "examples" / "review_bot.py"
 SCOPES = [f"call:{name}" for name in CALLS if name.startswith("git.")]
 

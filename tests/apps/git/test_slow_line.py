@@ -15,6 +15,9 @@ from lichen.apps.git import api
 from lichen.apps.git.repos.copies import needed_blobs
 from lichen.apps.git.repos.queries import folded
 
+pytestmark = pytest.mark.slow
+
+
 __all__ = ["open_peer", "until"]
 
 PATIENCE_S = 4

@@ -21,6 +21,9 @@ from lichen.feed.refs import feed_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 TAG = "refs/tags/v1"
 

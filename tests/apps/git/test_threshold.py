@@ -10,6 +10,9 @@ from lichen.apps.git.app import APP, issue_path
 from lichen.apps.git.issues.queries import open_issue
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 MAIN = "refs/heads/main"
 
 

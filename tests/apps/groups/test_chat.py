@@ -15,6 +15,9 @@ from lichen.node.interface.paths import message_of, segment_of
 from lichen.node.private.messages import PrivateMessages
 from lichen.store.schema import Readers
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 GROWTH_MAX = 1.2
 

@@ -5,9 +5,14 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.apps.social.pages.chat_files import PAGE_MESSAGES
 from lichen.apps.social.search.results import LIMIT_DEFAULT
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 BLOB = f"&{'A' * 43}=.sha256"

@@ -16,6 +16,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow
 from lichen.sdk.testing import peers
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 ACCEPT = {"act": "accept"}
 

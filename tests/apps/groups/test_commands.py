@@ -9,6 +9,9 @@ from typing import Any
 import pytest
 from commanding import run_command
 
+pytestmark = pytest.mark.slow
+
+
 Ended = subprocess.CompletedProcess[str]
 Lichen = Callable[..., Ended]
 
@@ -36,6 +39,7 @@ def transfer(lichen: Lichen, giver: str, taker: str, tmp_path: Path) -> None:
     file.unlink()
 
 
+@pytest.mark.main_path("groups")
 def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> None:
     empty = lichen("ada", "group", "list")
     assert (empty.returncode, empty.stdout) == (0, "")

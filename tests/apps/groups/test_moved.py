@@ -10,6 +10,9 @@ from lichen.feed.moves import encode_move
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 WARNING = "Whoever has your old key can read this chat"
 

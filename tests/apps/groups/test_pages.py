@@ -16,6 +16,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow
 from lichen.words import N_
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 SECRET = "the heron stands by the weir"
 
@@ -124,6 +127,7 @@ def test_a_failed_invitation_is_reported_and_creates_no_second_group(
     visit(scene)
 
 
+@pytest.mark.main_path("groups")
 def test_only_members_read_threads_and_replies(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         path = await create(site, "Kin")

@@ -9,6 +9,9 @@ from lichen.apps.groups.queries import MESSAGES_MAX
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

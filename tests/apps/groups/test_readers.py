@@ -8,6 +8,8 @@ from commanding import run_command
 from lichen.node.interface.paths import segment_of
 from lichen.node.private.saved_groups import SETTING
 
+pytestmark = pytest.mark.slow
+
 
 async def join(site: Any, member: Any) -> list[Any]:
     """Join a group in which Anna has invited Ben, and Ben has invited Cleo."""

@@ -4,7 +4,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 

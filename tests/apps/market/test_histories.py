@@ -37,6 +37,9 @@ from lichen.sdk import ApiError, Circle
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 NEW_KEYS = ("replaced", "moved")
 CONTINUATIONS = ("deputy", "member")
 ENDS = ("left", "removed")

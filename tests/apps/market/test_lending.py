@@ -26,6 +26,9 @@ from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Street = list[RunningPeer]
 UNLISTED = "Your request to {name} has ended, as this is no longer listed"
 HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
@@ -78,6 +81,7 @@ def press(peer: RunningPeer, path: str, label: str) -> str:
     raise AssertionError(f"no button {label}")
 
 
+@pytest.mark.main_path("market")
 def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: str) -> None:
     ana, bea, cy = street
     home = f"/circles/{segment_of(lane)}"

@@ -2,10 +2,14 @@
 
 import re
 
+import pytest
 from circle_scenes import found_circle
 
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 TEXT = "梯" * 2_000
 

@@ -4,6 +4,7 @@ import asyncio
 from functools import partial
 from typing import Any
 
+import pytest
 from running_peers import open_peer, until
 
 from lichen.api.client import OfflineClient
@@ -12,6 +13,9 @@ from lichen.apps.market.deals.api import AcceptOffer, TakeStep
 from lichen.apps.market.offers.api import AddOffer
 from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.node.runtime.apps import run_app_work
+
+pytestmark = pytest.mark.slow
+
 
 __all__ = ["open_peer", "until"]
 

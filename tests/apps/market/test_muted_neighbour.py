@@ -1,5 +1,6 @@
 """A neighbour whom the owner has muted borrows something, leaves, and asks to come back."""
 
+import pytest
 from circle_scenes import found_circle, refused
 
 from lichen.apps.circles import api as circles
@@ -7,6 +8,8 @@ from lichen.apps.market.deals.api import AcceptOffer, TakeStep
 from lichen.apps.market.offers.api import AddOffer
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_mute_hides_nothing_that_waits_for_an_answer() -> None:

@@ -23,6 +23,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.store.log import Log
 from lichen.store.views import FoldRow
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("mirror")]
+
+
 A, B, C = sorted(map(lab_feed_id, range(3)))
 
 

@@ -4,6 +4,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import pytest
 from commanding import run_command
 
 from lichen.appkit.blocks import own_contacts
@@ -11,6 +12,9 @@ from lichen.feed.identity import generate_identity
 from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow, encode_unfollow
 from lichen.people.network import BLOCKS, FOLLOWS
+
+pytestmark = pytest.mark.slow
+
 
 STEPS = (
     "follow",

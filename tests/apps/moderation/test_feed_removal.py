@@ -15,6 +15,8 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.interface.replication import held_blobs
 from lichen.node.runtime import feed_limit
 
+pytestmark = pytest.mark.slow
+
 
 def write_much(who: Any, count: int = 20) -> None:
     for _ in range(count):

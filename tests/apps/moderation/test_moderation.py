@@ -15,6 +15,8 @@ from lichen.node.interface.paths import segment_of
 from lichen.people.network import network_of
 from lichen.web.data.readonly import PublicScriptPeer
 
+pytestmark = pytest.mark.slow
+
 
 async def text(site: Any, path: str) -> str:
     answer = await site.get(path)
@@ -32,6 +34,7 @@ def last_private(site: Any) -> Any:
     return peer.private.get(peer.log.at(peer.id, peer.log.received(peer.id)).key).content
 
 
+@pytest.mark.main_path("moderation")
 @pytest.mark.parametrize("what", ["person", "word", "thread"])
 def test_a_mute_hides_until_it_ends(
     visit: Any, writer: Any, what: str, monkeypatch: pytest.MonkeyPatch
@@ -165,6 +168,7 @@ def test_news_only_counts_private_messages(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+@pytest.mark.main_path("moderation")
 def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
     anna = writer(1)
     bert = writer(2)

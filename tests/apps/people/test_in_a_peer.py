@@ -4,12 +4,17 @@ import re
 from typing import Any
 from urllib.parse import quote
 
+import pytest
+
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.readonly import ReadOnlyService
 from lichen.people.view import private_name_in
+
+pytestmark = pytest.mark.slow
+
 
 SECRET = "Land[l[a]]dy"
 

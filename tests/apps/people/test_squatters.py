@@ -15,6 +15,8 @@ from lichen.people import acquaintances, suggestions
 from lichen.people.faces import faces
 from lichen.people.mentions import resolve
 
+pytestmark = pytest.mark.slow
+
 
 async def meet(site: Any, writer: Any, names: list[str], *taken: str) -> tuple[Any, list[Any]]:
     """Follow somebody who has had these names, and who follows an account for each taken one."""

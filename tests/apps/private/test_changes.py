@@ -22,6 +22,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.sdk import FoldRow
 from lichen.store.views.private import PrivateRevisionsView, PrivateVotesView
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 DELETION = "drop-content-request"
 FILE = f"&{'A' * 43}=.sha256"

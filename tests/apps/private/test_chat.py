@@ -11,6 +11,9 @@ from lichen.apps.private import news
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import message_of, segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

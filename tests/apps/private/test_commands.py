@@ -9,6 +9,9 @@ from typing import Any
 import pytest
 from commanding import run_command
 
+pytestmark = [pytest.mark.slow, pytest.mark.main_path("private")]
+
+
 Ended = subprocess.CompletedProcess[str]
 Lichen = Callable[..., Ended]
 

@@ -5,7 +5,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 HALF = "half a thought about Anna"

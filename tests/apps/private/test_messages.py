@@ -15,6 +15,9 @@ from lichen.feed.refs import msg_key_bytes
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

@@ -14,6 +14,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import decode_value
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 UNAWARE = "They may not know it yet"
 

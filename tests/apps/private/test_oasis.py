@@ -11,6 +11,8 @@ from lichen.apps.private import api
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 async def read(site: Any, *people: Any) -> list[Any]:
     request = api.ReadConversation([person.id for person in people])

@@ -5,11 +5,16 @@ from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
+import pytest
+
 from lichen.api.client import OfflineClient
 from lichen.apps.private.queries import MESSAGES_MAX
 from lichen.lab.corpus.feed import BEGAN_MS
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.hub import content_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 SECRET = "the heron stands by the weir"
@@ -65,6 +70,7 @@ def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
     visit(scene)
 
 
+@pytest.mark.main_path("private")
 def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
     visit: Visit, writer: Any, seal: Any
 ) -> None:

@@ -13,6 +13,9 @@ from lichen.gossip.events import HopsChanged
 from lichen.node.interface.paths import segment_of
 from lichen.node.net.blobs import PeerBlobs
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 FILE, FACE = (f"&{letter * 42}A=.sha256" for letter in "AB")
 NOTICE = "This is a request"

@@ -18,6 +18,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import log_rows
 
+pytestmark = pytest.mark.slow
+
+
 DROP = "drop-content-request"
 in_each_format = pytest.mark.parametrize(
     ("edit_of", "deletion_of"),

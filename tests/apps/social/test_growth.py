@@ -24,6 +24,9 @@ from lichen.store.store import Binding, Store
 from lichen.store.views import queries as views_of_all
 from lichen.store.views.queries import LogPage
 
+pytestmark = pytest.mark.slow
+
+
 AUTHORS = 60
 SMALL = 3_000
 LARGE = 15_000

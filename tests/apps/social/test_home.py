@@ -9,6 +9,8 @@ from lichen.apps.social.queries import bumps, cards, channels
 from lichen.apps.social.queries.timeline import count_fresh
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 async def threads_of(site: Any, **options: Any) -> list[str]:
     roots: list[str] = []

@@ -33,6 +33,9 @@ from lichen.sdk.testing import peers
 from lichen.store.views import FoldRow
 from lichen.web.frame import FrameBuilder
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 NEITHER = -2
 

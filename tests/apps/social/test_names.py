@@ -17,6 +17,8 @@ from lichen.people.names import feeds_named, names_of
 from lichen.people.rules import name_skeleton, plain_name
 from lichen.people.suggestions import people_named
 
+pytestmark = pytest.mark.slow
+
 
 def call(person: Any, subject: Any, name: str) -> None:
     person.write(type="about", about=subject.id, name=name)

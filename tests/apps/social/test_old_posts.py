@@ -6,6 +6,8 @@ from lichen.node.interface.peer import Peer
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
 
 def test_posts_from_before_an_import_are_not_new(monkeypatch: pytest.MonkeyPatch) -> None:
     with peers(2) as (vera, jo):

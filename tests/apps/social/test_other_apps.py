@@ -11,6 +11,9 @@ from lichen.apps.social.commands.lines import bookclub_line, feed_line, post_lin
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 DROP = "drop-content-request"
 BOOK = {"type": "bookclub", "title": "Walden", "authors": ["Thoreau"], "description": "A *pond*"}
 SHORT_POST = {"type": "feed", "text": "Plums to give away", "tags": []}

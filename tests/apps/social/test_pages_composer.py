@@ -4,7 +4,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 
@@ -14,6 +19,7 @@ def draft_of(site: Any, draft_key: str = "new") -> str | None:
     return None if draft is None else str(draft.text)
 
 
+@pytest.mark.main_path("social")
 def test_write_look_publish(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         page = (await site.get("/write?channel=garden")).text

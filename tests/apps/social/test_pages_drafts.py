@@ -11,6 +11,9 @@ import pytest
 from lichen.node.interface.paths import segment_of
 from lichen.web.forms import FormDeduplicator
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

@@ -4,7 +4,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Any], None]
 WALES = "\U0001f3f4\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f"

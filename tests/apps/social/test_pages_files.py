@@ -16,6 +16,9 @@ from recordings import PLACE, mp4
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 PDF = b"%PDF-1.4 " + bytes(range(200))
 MISSING = blob_id_from_bytes(b"m" * 32)

@@ -15,6 +15,9 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

@@ -11,6 +11,9 @@ from lichen.apps.social.queries.threads import BRANCH_MAX, count_replies_after
 from lichen.apps.social.queries.timeline import home_page
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

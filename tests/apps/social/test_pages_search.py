@@ -23,6 +23,9 @@ from lichen.web.data.readonly import PublicScriptPeer
 from lichen.web.frame import folding_state
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 Play = Callable[[Any], None]
 EVIL = [

@@ -17,6 +17,9 @@ from lichen.store.maintenance.trouble import Trouble
 from lichen.store.views.cursors import ViewProgress
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
 RTL = "\u202e"

@@ -15,6 +15,9 @@ from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.runtime import autostart
 from lichen.system.desktop import services
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

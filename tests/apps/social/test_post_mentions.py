@@ -8,6 +8,9 @@ import pytest
 from lichen.node.errors import ApiError
 from lichen.people.abouts import encode_follow
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 
 

@@ -14,6 +14,9 @@ from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
 from lichen.people.faces import Face, Lookalike, faces, lookalikes
 from lichen.people.network import Relation, SocialNetwork, network_of
 
+pytestmark = pytest.mark.slow
+
+
 BLOB = blob_id_from_bytes(b"\4" * 32)
 OTHER_BLOB = blob_id_from_bytes(b"\5" * 32)
 

@@ -7,6 +7,9 @@ import pytest
 
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 BROKEN = "“text” has a broken character after “Hello ”"
 NO_FEED = "recipient 1 in “recps” is not a feed id"

@@ -20,6 +20,9 @@ from lichen.text.expressions import plain_expression
 from lichen.text.lines import clean_line
 from lichen.words import SSB_BEGAN_S
 
+pytestmark = pytest.mark.slow
+
+
 VECTORS = Path(__file__).parents[2] / "vectors" / "tangle" / "thread-sort.json"
 CASES = json.loads(VECTORS.read_text())["cases"]
 NETWORK_BEGAN_MS = 1000 * SSB_BEGAN_S

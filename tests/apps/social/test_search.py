@@ -25,6 +25,9 @@ from lichen.feed.message import FeedState, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow
 
+pytestmark = pytest.mark.slow
+
+
 FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]
 DAY_MS = 86_400_000.0
 BEGAN_MS = 1_500_000_000_000.0

@@ -27,6 +27,9 @@ from lichen.apps.social.search.words import (
 )
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 
+pytestmark = pytest.mark.slow
+
+
 ANNA, BERT = (feed_id_from_bytes(bytes([n]) * 32) for n in (1, 2))
 KEY = msg_id_from_bytes(bytes(32))
 BLOB = blob_id_from_bytes(bytes(32))

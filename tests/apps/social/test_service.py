@@ -10,6 +10,9 @@ from lichen.apps.social.content import post_size
 from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Any], None]
 BLOB = blob_id_from_bytes(b"\x12" * 32)
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
@@ -49,6 +52,7 @@ def test_concurrent_calls_are_serialized(play: Play, anna: Any) -> None:
     play(scene)
 
 
+@pytest.mark.main_path("social")
 def test_relations_change_in_turn(play: Play, anna: Any) -> None:
     async def scene(village: Any) -> None:
         steps = ["unfollow", "block", "block", "follow", "unfollow", "unfollow", "block"]

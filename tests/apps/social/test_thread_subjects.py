@@ -5,9 +5,13 @@ from collections.abc import Awaitable, Callable
 from html import unescape
 from typing import Any
 
+import pytest
 from structlog.testing import capture_logs
 
 from lichen.node.interface.paths import segment_of
+
+pytestmark = pytest.mark.slow
+
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
 

@@ -13,6 +13,9 @@ from lichen.feed.threads import ThreadPosition
 from lichen.sdk.entries import Entry, read_entry
 from lichen.store.log import Stored
 
+pytestmark = pytest.mark.slow
+
+
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
 ELSEWHERE = msg_id_from_bytes(b"\x12" * 32)
 

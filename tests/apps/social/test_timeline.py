@@ -13,6 +13,9 @@ from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.people.network import SocialNetwork
 from lichen.sdk.entries import Entry, read_entry
 
+pytestmark = pytest.mark.slow
+
+
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
 
 

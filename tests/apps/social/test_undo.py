@@ -14,6 +14,9 @@ from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreError
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 FORM = {
     "text": "Clay :brick:",

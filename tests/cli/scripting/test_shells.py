@@ -11,6 +11,9 @@ import pytest
 
 from lichen.cli.exits import Exit
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 FEED = "@8UlX9WN1N2KH1/AG51DHf3aERsLI07lTazhE8bhxDmM=.ed25519"
 NAME = "Ann's $(echo shop)"

@@ -11,6 +11,9 @@ from pathlib import Path
 import pytest
 from sizes import sized
 
+pytestmark = pytest.mark.slow
+
+
 KILLS = sized(24, 48)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
 KILLS_UNTIL_FOUND = 60

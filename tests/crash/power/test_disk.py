@@ -6,8 +6,12 @@ from pathlib import Path
 from random import Random
 
 import apsw
+import pytest
 from disk import SECTOR_BYTES, Cut, FolderSynced, Image, Named, Platter, Record, Synced, Written
 from recorder import Recorder
+
+pytestmark = pytest.mark.slow
+
 
 DRAWS = 300
 A = b"a" * SECTOR_BYTES

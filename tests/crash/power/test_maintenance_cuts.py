@@ -24,6 +24,9 @@ from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views import base_views
 from lichen.system import files as disk
 
+pytestmark = pytest.mark.slow
+
+
 CUTS = 60
 ME = identity_of("keeper")
 OWN = 12

@@ -15,6 +15,9 @@ from power import CutFailed, Tally, cut_many, live, quick_folder
 from recorder import Recorder
 from sizes import sized, sliced
 
+pytestmark = pytest.mark.slow
+
+
 CUTS = sized(100, 600)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
 LIVES_UNTIL_FOUND = 30

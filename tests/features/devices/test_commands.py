@@ -17,6 +17,9 @@ from reader_terminals import read_until
 
 from lichen.cli.exits import Exit
 
+pytestmark = pytest.mark.slow
+
+
 ON_LOOPBACK = ("--host", "127.0.0.1", "--port", "0", "--web-port", "0", "--no-lan", "--no-pubs")
 
 

@@ -14,6 +14,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.invites import websites
 from lichen.node.invites.rooms import JoinedRoom
 
+pytestmark = pytest.mark.slow
+
+
 OWN_HOST = "192.168.7.2"
 NEARBY_HOST = "192.168.7.3"
 PUBLIC_HOST = "93.184.216.34"

@@ -20,6 +20,8 @@ from lichen.node.errors import ApiError
 from lichen.node.net.own_addresses import Network
 from lichen.web import limits
 
+pytestmark = pytest.mark.slow
+
 
 async def served(status: Any) -> x509.Certificate:
     pem = await asyncio.to_thread(

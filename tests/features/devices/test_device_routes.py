@@ -12,6 +12,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP
 from lichen.web.access import FEEDS_SETTING, feed_url
 
+pytestmark = pytest.mark.slow
+
+
 NAME = "Zephyrine"
 CLOSED = {
     *(f"{page.method} {page.path}" for page in recovery.PAGES),

@@ -15,6 +15,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime import devices
 from lichen.web import limits
 
+pytestmark = pytest.mark.slow
+
+
 PAGE = "/settings/devices"
 
 
@@ -22,6 +25,7 @@ def long_code(pairing: Any) -> str:
     return str(pairing["links"][0].partition("code=")[2])
 
 
+@pytest.mark.main_path("devices")
 def test_pairing_on_the_page_of_the_computer(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
         assert "Only this computer can open" in (await site.get(PAGE)).text

@@ -16,7 +16,7 @@ from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.features.recovery.move_texts import fate_of_hosting
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def call_as(phone: Phone, method: str, **members: Any) -> Any:

@@ -15,7 +15,7 @@ from lichen.features.hosting.member import member_apps
 from lichen.node.errors import ApiError
 from lichen.sdk import share_items
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_nothing_is_given_out_before_admission(street: Street) -> None:

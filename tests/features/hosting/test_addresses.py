@@ -18,7 +18,7 @@ from lichen.features.https.api import SiteAddress
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 LEADS_NOWHERE = "know only an address that no longer leads here"
 
 

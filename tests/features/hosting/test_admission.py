@@ -20,7 +20,7 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.shell import Shell
 from lichen.words.words import DAY_S
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ONCE = "a" * 16
 DAN = generate_identity(bytes([4]) * 32)
 

@@ -10,7 +10,7 @@ from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.groups import Groups
 from lichen.sdk import Peer
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 def called_for_duties(peer: Peer) -> set[object]:

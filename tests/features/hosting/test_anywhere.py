@@ -16,7 +16,7 @@ from lichen.features.hosting import api, funnel, paths
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.https.api import SiteAddress
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 NAME = "mill-lane.tail1234.ts.net"
 OWN = {"host": NAME, "x-forwarded-for": "100.64.0.7"}

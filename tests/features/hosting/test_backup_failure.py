@@ -24,7 +24,7 @@ from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.sdk import Push, Subscription
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 FAILING = "Your members are not being backed up."
 POLL_PATH = "/-/poll"

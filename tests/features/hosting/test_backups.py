@@ -34,6 +34,8 @@ from lichen.node.runtime.home import (
 from lichen.store.handover import finish_handover
 from lichen.store.maintenance.encrypted import find_backups
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("is_empty", [True, False], ids=["empty", "unused"])
 @pytest.mark.parametrize("command", [["restore"], ["identity", "import", "--yes"]])

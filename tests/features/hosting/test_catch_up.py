@@ -26,7 +26,7 @@ from lichen.node.runtime.service import Service
 from lichen.sdk.web import message_in, segment_of
 from lichen.store.views.order import SLICE_ROWS, Order
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 WAITING = "Getting your messages ready"
 

@@ -16,7 +16,7 @@ from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.web.phone_time import BROWSER_TIME, phone_time_s
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 DAY_S = 86_400
 UNCONFIRMED = "No phone or other computer has confirmed"

@@ -26,7 +26,7 @@ from lichen.features.recovery.words import words_of
 from lichen.feed.message import MsgId
 from lichen.node.runtime.service import Service
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 @pytest.fixture
@@ -61,6 +61,7 @@ def copy_the_words(terminal: Terminal) -> list[str]:
     return [paper[str(position)] for position in range(1, 25)]
 
 
+@pytest.mark.main_path("hosting")
 async def test_setup_asks_for_each_step_once(peer: Service, port: int, tmp_path: Path) -> None:
     (tmp_path / "disk").mkdir()
 

@@ -16,7 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 POST = {"type": "post", "text": "The last word"}
 

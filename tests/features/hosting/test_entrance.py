@@ -13,7 +13,12 @@ from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.main_path("hosting"),
+    pytest.mark.anyio,
+    pytest.mark.unix("Windows cannot host"),
+]
 
 
 def folders(street: Street) -> list[Any]:

@@ -8,7 +8,7 @@ from hosts import Street
 
 from lichen.apps.market.expenses.api import CreateBill, GetSettlement
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_a_bill_makes_the_host_tell_the_circle_for_a_member(

@@ -27,7 +27,7 @@ from lichen.node.runtime.service import Service
 from lichen.sdk import App, Peer
 from lichen.store.maintenance.log_outline import read_ends
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 FAILING = "Some work in the background is failing: "
 

@@ -16,7 +16,7 @@ from lichen.node.runtime.service import Service
 from lichen.store.store import Store
 from lichen.store.verification.sharing import SharedFormat
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 def spy(owner: object, name: str) -> Any:

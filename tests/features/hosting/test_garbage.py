@@ -11,7 +11,7 @@ from hosts import Street
 from lichen.features.hosting import garbage, limits
 from lichen.features.hosting.garbage import PROMOTIONS_MAX, PROMOTIONS_MIN, QUIET_CHECKS
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 BLOCK_BYTES = 64 * 1024
 
 

@@ -29,7 +29,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.values import to_json
 from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 QUESTION = "/settings/hosting/question"
 Skip = Callable[[float], None]
 

@@ -18,7 +18,7 @@ from lichen.node.runtime.apps import PAGE
 from lichen.program.web_app import TAKEN, WEB_APP
 from lichen.web.data.twins import has_twin, twin_path
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 MARK = "zebrafinch"
 CLOSED = ("/git", "/mirror", "/recovery", "/settings/hosting", "/settings/data", "/status", "/api")

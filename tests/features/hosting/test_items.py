@@ -23,7 +23,7 @@ from lichen.node.interface.page import Upload
 from lichen.sdk.web import segment_of
 from lichen.store.log import item_receipts, writer
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 class Outbox:

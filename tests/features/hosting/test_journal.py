@@ -37,7 +37,7 @@ from lichen.store.maintenance.hosted_backups import find_hosted_backups
 from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.report import ReplayedJournal
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 PHOTO = os.urandom(2000)
 

@@ -24,6 +24,7 @@ from lichen.store.store import Store
 from lichen.words.words import DAY_S
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.anyio,
     pytest.mark.skipif(sys.platform == "win32", reason="Windows hosts nobody"),
 ]

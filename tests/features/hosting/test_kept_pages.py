@@ -13,7 +13,7 @@ from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.https.api import SiteAddress
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def listed(phone: Phone) -> list[str]:

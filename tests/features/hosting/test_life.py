@@ -28,7 +28,7 @@ from lichen.features.hosting import records
 from lichen.node.runtime.home import Home, load_identity
 from lichen.store.maintenance.files import RESTORING_FILE, open_for_inspection
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="it forks")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="it forks")]
 
 WEIGHTS = {"publish": 2, "stray": 3, "sync": 1, "back_up": 2, "move": 3, "confirm": 3}
 WEIGHTS |= {"restore": 1, "copy": 1, "lose": 1}

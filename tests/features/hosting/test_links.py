@@ -7,7 +7,7 @@ from lichen.features.hosting import api, limits
 from lichen.feed.invites import parse_invite
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 DEAD = "This link does not work"
 SECRET = "ab2oli34il56"

@@ -6,7 +6,7 @@ from hosts import Phone, Street
 from lichen.features.hosting import api, limits
 from lichen.features.hosting.site.sessions import COOKIE
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 DEAD = "This link does not work"
 

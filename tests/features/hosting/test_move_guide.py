@@ -23,7 +23,7 @@ from lichen.cli.exits import Exit
 from lichen.features.recovery.words import words_of
 from lichen.node.recovery.checked_words import CHECKED
 
-pytestmark = [pytest.mark.anyio, pytest.mark.needs("root")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.needs("root")]
 
 SOURCE = Path(__file__).resolve().parents[3] / "src"
 FOLDER = "/mnt/backup/lichen"

@@ -20,7 +20,7 @@ from lichen.node.runtime.quota import Quota
 from lichen.node.runtime.service import Service
 from lichen.words import words_for
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 PATH = "/circles/moving-away"
 PHONE = "020 7946 0958"

@@ -11,7 +11,7 @@ from lichen.features.hosting import api
 from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.hosting.site.sessions import COOKIE
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 @pytest.fixture

@@ -21,6 +21,9 @@ from lichen.store.maintenance import pages
 from lichen.store.member_folders import is_in_member_folder
 from lichen.system.permissions import is_exposed
 
+pytestmark = pytest.mark.slow
+
+
 USUAL = {"log.db": 8192, "local.db": 4096, "views.db": 4096, "private.db": 4096}
 SMALL = dict.fromkeys(USUAL, 1024)
 

@@ -11,7 +11,7 @@ from public_sites import own_address
 from lichen.features.hosting import api, limits
 from lichen.web import limits as web_limits
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 NOTICE = "A phone or browser was added"
 WRONG_CODE = "This code does not work"

@@ -9,7 +9,7 @@ from sample_photos import stored_photo
 
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 PHOTOS = 30
 HEADERS_BYTES = 2_000

@@ -12,7 +12,7 @@ from lichen.feed.statements import addressed
 from lichen.people.abouts import encode_name
 from lichen.sdk.web import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_the_street_shows_no_pseudonym(street: Street) -> None:

@@ -40,7 +40,7 @@ from lichen.store.maintenance.encrypted import find_backups
 from lichen.system.desktop.services import LASTING_VARIABLE
 from lichen.system.files import make_folder
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 
 ANA = generate_identity(bytes([1]) * 32)
 BEA = generate_identity(bytes([2]) * 32)

@@ -11,7 +11,7 @@ from public_sites import own_address
 from lichen.features.hosting import api
 from lichen.features.hosting.site.browsers import is_in_app
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 DEAD = "This link does not work"
 WAITING = "You may be asked for this number"

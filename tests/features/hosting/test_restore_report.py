@@ -16,7 +16,7 @@ from lichen.cli.exits import Exit
 from lichen.features.hosting import restore_mark
 from lichen.features.hosting.saved import HOST_FILE, SITE_FILE
 
-pytestmark = pytest.mark.unix("Windows cannot host")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host")]
 MEMBERS_WAIT = "Your members cannot write while a question is open. See: lichen host answer"
 
 

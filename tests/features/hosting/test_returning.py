@@ -7,7 +7,7 @@ from lichen.features.hosting import api
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_the_steward_is_asked_in_whose_place_and_offers_a_sign_in_link(

@@ -21,7 +21,7 @@ from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.home import RETIRED_FILE
 from lichen.system.files import write_file
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ANA = generate_identity(bytes([1]) * 32)
 
 

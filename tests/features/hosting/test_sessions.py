@@ -19,7 +19,7 @@ from lichen.features.recovery.words import words_of
 from lichen.web import limits as web_limits
 from lichen.web.rendering import Renderer
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def ask_to_join(street: Street, name: str) -> Phone:

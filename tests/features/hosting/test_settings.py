@@ -11,7 +11,7 @@ from public_sites import own_address
 from lichen.api.requests.health import GetHealth
 from lichen.features.hosting.pages import PATH
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_every_button(street: Street) -> None:

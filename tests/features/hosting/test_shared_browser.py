@@ -8,7 +8,7 @@ from hosts import Street
 from lichen.features.hosting import api
 from lichen.features.hosting.site.sessions import COOKIE
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None:

@@ -33,6 +33,9 @@ from lichen.store.maintenance import log_outline, parts, shared_files
 from lichen.store.maintenance.encrypted import find_backups
 from lichen.store.maintenance.files import open_for_inspection
 
+pytestmark = pytest.mark.slow
+
+
 PHOTO_BYTES = 300_000
 OF_ALL, OF_BEA, OF_ANA = (os.urandom(PHOTO_BYTES) for _ in range(3))
 

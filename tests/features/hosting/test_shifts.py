@@ -3,7 +3,7 @@
 import pytest
 from hosts import Street
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_a_rota_has_the_streets_zone_and_readers(

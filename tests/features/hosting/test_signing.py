@@ -19,7 +19,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 POST = {"type": "post", "text": "Hello"}
 
 

@@ -27,7 +27,7 @@ from lichen.node.runtime.home import RETIRED_FILE
 from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 TABLE = Path(__file__).with_name("signing_table.txt")
 FLAGS = ("retired", "copy", "guarded", "awaits-owner")
 HOST_FLAGS = (*FLAGS, "handing-over")

@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ALONE = {"has_lan": False, "has_pubs": False}
 ONE_COMPUTER = "Your street depends on one computer"
 SAME_COMPUTER = "runs on the same computer as yours"

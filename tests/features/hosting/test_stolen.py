@@ -17,7 +17,7 @@ from lichen.feed.stolen_keys import stolen_in
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 STRANGER = FeedId(f"@{'A' * 43}=.ed25519")
 REFUSED = "These words no longer work here"

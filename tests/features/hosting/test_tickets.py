@@ -15,7 +15,7 @@ from lichen.features.https.api import SiteAddress
 from lichen.features.recovery.words import words_of
 from lichen.node.errors import ApiError
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 @pytest.fixture

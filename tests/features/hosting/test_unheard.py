@@ -36,7 +36,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.values import to_json
 from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ALONE = {"has_lan": False, "has_pubs": False}
 BY_ITSELF = "may have published more for you, without showing it"
 UNHEARD = "have not been heard from:"

@@ -16,7 +16,7 @@ from lichen.node.runtime.turns import for_member
 from lichen.web import forms, limits
 from lichen.web.upload_budget import upload_budget
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 FILES = {"files": ("plan.txt", b"x" * 2 * limits.SMALL_FORM_BYTES_MAX)}
 

@@ -24,7 +24,7 @@ from lichen.features.recovery.backups import Backups
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.words.words import DAY_S
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 @pytest.fixture

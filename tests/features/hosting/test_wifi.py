@@ -22,7 +22,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP
 from lichen.system.routes import parse_arp
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 HOME = "aa:aa:aa:aa:aa:01"
 CAFE = "cc:cc:cc:cc:cc:01"

@@ -9,7 +9,7 @@ from lichen.features.hosting import admission, api, limits
 from lichen.features.hosting.member import Member
 from lichen.node.errors import ApiError
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 IT_WAS_ME = {"keep": "on", "withdraw": "yes"}
 

@@ -21,7 +21,11 @@ from lichen.feed.invites import PeerAddress
 from lichen.node.errors import ApiError
 from lichen.system.files import write_file
 
-pytestmark = [pytest.mark.needs("pebble"), pytest.mark.unix("needs Debian's pebble")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.needs("pebble"),
+    pytest.mark.unix("needs Debian's pebble"),
+]
 
 
 @pytest.fixture(scope="module")

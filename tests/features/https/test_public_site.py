@@ -20,6 +20,8 @@ from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.node.errors import ApiError
 from lichen.node.net import greetings
 
+pytestmark = pytest.mark.main_path("https")
+
 
 async def opened(sites: Any, port: int, name: str = "ana") -> Any:
     site = await sites.start(name)

@@ -24,6 +24,9 @@ from lichen.node.net.transports.socks import Proxy
 from lichen.web.listeners import Certificate, WebListener, listen
 from lichen.words.words import DAY_S
 
+pytestmark = pytest.mark.slow
+
+
 HOUR_S = 3600
 KEY = ec.generate_private_key(ec.SECP256R1())
 KEY_ID = bytes.fromhex("69885B6B87464041E1B37B847BA0AE2CDE01C8D4")

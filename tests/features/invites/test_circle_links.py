@@ -26,6 +26,8 @@ from lichen.people.network import FOLLOWS
 from lichen.sdk.testing import peers
 from lichen.store.views.private import PRIVATE_FILE
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
@@ -79,6 +81,7 @@ def altered(link: str, **changes: Any) -> str:
     return encode_friend_link(replace(parsed, circle=replace(parsed.circle, **changes)))
 
 
+@pytest.mark.main_path("invites")
 @pytest.mark.parametrize("is_private", [False, True])
 def test_the_steward_admits_once(peer: Any, until: Any, is_private: bool) -> None:
     async def scene() -> None:

@@ -32,6 +32,9 @@ from lichen.wire.events import (
     SendItems,
 )
 
+pytestmark = pytest.mark.slow
+
+
 IDENTITY = generate_identity(b"e" * 32)
 ROOM = {"name": "erlbutt room", "membership": True, "features": ["tunnel", "room1", "room2"]}
 FOLLOW = {"value": {"content": {"type": "contact", "following": True}}}

@@ -13,6 +13,8 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
 from lichen.words.words import DAY_S
 
+pytestmark = pytest.mark.main_path("invites")
+
 
 async def make(service: Service) -> Any:
     return await OfflineClient(service).call("invite.friend", {"local": True})

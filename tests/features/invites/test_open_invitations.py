@@ -33,7 +33,7 @@ from lichen.people.namesakes import short_id
 from lichen.sdk import content_of
 from lichen.wire.invitations import encode_invitation, parse_invitation
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 OTHER_NETWORK = Network("10.9.9.9", "10.9.9.255")
 
@@ -112,6 +112,7 @@ async def room(open_peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch) -> A
             await computer.stop()
 
 
+@pytest.mark.main_path("invites")
 async def test_two_join_in_three_steps_and_nothing_is_public(room: Room, until: Any) -> None:
     ana = room.ana
     path = f"/circles/{segment_of(room.circle)}"

@@ -37,7 +37,7 @@ from lichen.people.mentions import resolve
 from lichen.program import web_server as web
 from lichen.web.data.readonly import PublicScriptPeer
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 LINK = "https://ana.example/join/secret"
 BEA, CY, DAN = (generate_identity(bytes([n]) * 32) for n in (1, 2, 3))

@@ -40,7 +40,7 @@ from lichen.node.invites.pending_circles import Admission, PendingCircle, admiss
 from lichen.node.runtime.service import Service
 from lichen.node.runtime.shell import Shell
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 LINK = "https://ana.example/join/secret"
 BEA, CY, DAN, HEIR = (generate_identity(bytes([n]) * 32) for n in range(1, 5))
 

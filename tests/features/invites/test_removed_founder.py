@@ -16,6 +16,8 @@ from lichen.lab.world.peers import lab_feed_id
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:

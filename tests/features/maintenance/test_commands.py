@@ -16,6 +16,9 @@ from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity, parse_secret_file
 from lichen.store.maintenance.encrypted import EncryptedBackup
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 
 
@@ -58,6 +61,7 @@ def test_a_number_in_place_of_a_feed_id_is_reported_and_repaired(lichen: Lichen,
     assert lichen("fsck", "--heal", "--home", home).code == Exit.PARTLY_DONE
 
 
+@pytest.mark.main_path("maintenance")
 def test_damage_is_named_repaired_and_reported(lichen: Lichen, home: str) -> None:
     corrupt(home)
     ended = lichen("fsck", "--home", home)
@@ -171,6 +175,7 @@ def backups(home: str, tmp_path: Path) -> list[Path]:
     return paths
 
 
+@pytest.mark.main_path("maintenance")
 def test_words_restore_the_newest_encrypted_backup(
     lichen: Lichen, home: str, backups: list[Path], tmp_path: Path
 ) -> None:

@@ -17,6 +17,9 @@ from lichen.node.runtime.home import Home, Settings
 from lichen.store.local import SavedAddress
 from lichen.store.lock import DirectoryLock
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 POST = {"type": "post", "text": "hello"}
 

@@ -19,6 +19,9 @@ from lichen.features.maintenance import client as maintenance_client
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
 from lichen.store.maintenance.repair import DAMAGED_FOLDER
 
+pytestmark = pytest.mark.slow
+
+
 Lichen = Callable[..., Any]
 WAIT_S_MAX = 60.0
 POSTS = 30

@@ -17,6 +17,9 @@ from lichen.node.migration import ingest
 from lichen.store import auditor
 from lichen.store.verification.chainer import Chainer
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 MakeAuthor = Callable[[int], Any]

@@ -34,6 +34,9 @@ from lichen.store.binding import Binding, read_binding
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(bytes(32))
 SURE = "this key publishes only here and I have its newest message"
 KEY = b64encode(bytes(range(32))).decode()
@@ -352,6 +355,7 @@ def test_a_wrong_config_is_refused_with_the_cause(tmp_path: Path, text: str, cau
         read_config(tmp_path)
 
 
+@pytest.mark.main_path("migration")
 @pytest.mark.unix("takes the place of ssb-server")
 def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
     tmp_path: Path, open_peer: Any, open_calls: Any

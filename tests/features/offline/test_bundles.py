@@ -15,6 +15,9 @@ from lichen.features.offline.formats import BrokenBundleError, read_head, read_p
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 PICTURE = random.Random(1).randbytes(20_000)
 
 
@@ -69,6 +72,7 @@ def travel(open_peer: Any, tmp_path: Path) -> Any:
     return lambda scene: asyncio.run(play(scene))
 
 
+@pytest.mark.main_path("offline")
 def test_one_trip_brings_all_within_hops_and_blocks(travel: Any, author: Any) -> None:
     async def scene(trip: Trip) -> None:
         people = near, far, hostile, blocked, blocked_later = [author(n) for n in range(1, 6)]

@@ -13,6 +13,9 @@ from lichen.gossip import events
 from lichen.node.runtime import receipts
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "before the boat leaves"}
 
 
@@ -35,6 +38,7 @@ def states(report: Any, *peers: Service) -> list[str]:
     return [state_by_id[peer.keyring.id] for peer in peers]
 
 
+@pytest.mark.main_path("offline")
 def test_it_catches_up_and_reports_each_peer(open_peer: Any) -> None:
     async def scene(closed_port: int) -> None:
         async with open_peer("me") as me, open_peer("a") as friend, open_peer("b") as stranger:

@@ -11,6 +11,8 @@ from lichen.features.radio.setup import parse_setup
 from lichen.node.errors import ApiError
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
 
 def test_requests_are_sent_as_released_peers_read_them() -> None:
     assert api.AllowRadio(False).to_args() == [False]

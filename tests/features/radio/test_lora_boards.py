@@ -19,6 +19,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.on_air import was_sent
 from lichen.node.values import to_json
 
+pytestmark = pytest.mark.slow
+
+
 LORA = {"spreadingFactor": "5", "bandwidthKhz": "500", "codingRate": "4/5"}
 TYPED = {"device": "127.0.0.1:1", "duty": "100", "keyingMs": "0", "frequencyMhz": "915.0125"} | LORA
 ALLOW: Any = {"type": "radio", "allowed": True}

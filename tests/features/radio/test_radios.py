@@ -32,6 +32,9 @@ from lichen.web.delivery import DeliveryTexts
 from lichen.wire import kiss
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 POST: Any = {"type": "post", "text": "The bridge is closed."}
 ALLOW: Any = {"type": "radio", "allowed": True}
 
@@ -79,6 +82,7 @@ def plug(air: Air, until: Any) -> Any:
     return add
 
 
+@pytest.mark.main_path("radio")
 def test_messages_cross_two_channels_and_reach_a_connected_peer(
     open_peer: Any, air: Air, plug: Any, until: Any, link_up: Any
 ) -> None:

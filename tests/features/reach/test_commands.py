@@ -10,6 +10,9 @@ import pytest
 from lichen.cli.exits import Exit
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.main_path("reach")
+
+
 ANA = generate_identity(bytes(32)).id
 ADDRESS = f"net:11.77.0.1:8008~shs:{ANA[1:45]}"
 

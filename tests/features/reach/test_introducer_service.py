@@ -27,6 +27,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "js"))
 from callers import Caller
 from peers import PeerError
 
+pytestmark = pytest.mark.slow
+
+
 PLENTY = 10**9
 
 

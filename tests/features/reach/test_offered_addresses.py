@@ -21,6 +21,9 @@ from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.runtime.service import Service
 from lichen.sdk.testing import peers
 
+pytestmark = pytest.mark.slow
+
+
 ONION = "a" * 56 + ".onion"
 INTRODUCER = lab_feed_id(1)
 FRIEND = lab_feed_id(2)

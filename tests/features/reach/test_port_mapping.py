@@ -40,7 +40,7 @@ PROTOCOLS = ("pcp", "nat-pmp", "upnp")
 SHORT_S = 0.05
 ANSWER_S_MAX = routers.ANSWER_S_MAX
 
-pytestmark = pytest.mark.usefixtures("router")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("router")]
 each_protocol = pytest.mark.parametrize("protocol", PROTOCOLS)
 
 
@@ -290,6 +290,7 @@ def at(host: str, port: int = PORT) -> tuple[str]:
     return (f"net:{host}:{port}~shs:{KEY}",)
 
 
+@pytest.mark.main_path("reach")
 @each_protocol
 def test_a_port_is_mapped_and_removed_while_the_other_protocols_are_silent(
     router: Router, protocol: str

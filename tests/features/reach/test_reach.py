@@ -23,6 +23,9 @@ from lichen.node.runtime.context import Context
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 PROXY = "socks5://127.0.0.1:1"
 
 

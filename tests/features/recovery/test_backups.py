@@ -23,6 +23,9 @@ from lichen.store.local import Local
 from lichen.store.maintenance import parts
 from lichen.store.maintenance.encrypted import EncryptedRestore, Verification, find_backups
 
+pytestmark = pytest.mark.slow
+
+
 OWN = generate_identity(b"\1" * 32)
 OTHER = generate_identity(b"\2" * 32)
 DAY_S = 86400

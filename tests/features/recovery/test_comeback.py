@@ -22,6 +22,9 @@ from lichen.node.runtime.service import Service
 from lichen.node.runtime.shell import Shell
 from lichen.wire.events import CallReceived, ItemsReceived
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(b"m" * 32)
 WALLET = generate_identity(b"w" * 32)
 PUBLISHED = 4
@@ -83,6 +86,7 @@ async def by_being_seen(back: Service, friend: Service) -> None:
     friend.shell.deliver(events.AddressAdded(address))
 
 
+@pytest.mark.main_path("recovery")
 @pytest.mark.parametrize("reach", [by_address, by_link, by_invite, by_being_seen])
 def test_a_friend_gives_back_the_feed_and_its_blobs(
     open_peer: Any, live_with: Any, until: Any, reach: Any

@@ -21,6 +21,9 @@ from lichen.node.recovery.earlier_keys import SETTING
 from lichen.node.runtime.home import Home
 from lichen.node.runtime.keyring import Keyring
 
+pytestmark = pytest.mark.slow
+
+
 FIRST, SECOND, THIRD = (generate_identity(bytes([number]) * 32) for number in (1, 2, 3))
 
 

@@ -19,6 +19,9 @@ from lichen.store import handover
 from lichen.store.maintenance.backup import read_facts
 from lichen.store.maintenance.restore import Restore
 
+pytestmark = pytest.mark.slow
+
+
 OTHER = generate_identity(b"\7" * 32)
 POST = {"type": "post", "text": "hello"}
 

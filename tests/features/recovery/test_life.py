@@ -42,6 +42,9 @@ from lichen.sdk import ApiError, App, Peer
 from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
 
+pytestmark = pytest.mark.slow
+
+
 SETTINGS = Settings(port=0, host="127.0.0.1", hops=1, has_lan=False, has_pubs=False)
 WEIGHTS = {
     "publish": 5,

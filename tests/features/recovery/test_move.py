@@ -19,6 +19,9 @@ from lichen.store.errors import StoreWriteFailed
 from lichen.store.local import Local
 from lichen.store.log import LogWriter
 
+pytestmark = pytest.mark.slow
+
+
 ANA, BO, CY, DI = (generate_identity(bytes([number]) * 32).id for number in range(1, 5))
 CANARIES = ("Secret name", "secretword", "Secret reason", "Secret group", CY, DI)
 
@@ -37,6 +40,7 @@ def public(site: Any) -> list[Any]:
     return [content for content in site.own_messages() if isinstance(content, dict) and content]
 
 
+@pytest.mark.main_path("recovery")
 def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) -> None:
     async def scene(site: Any) -> None:
         old, image = site.own, {"link": await site.service.blobs.add(b"picture"), "size": 7}

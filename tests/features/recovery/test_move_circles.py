@@ -18,6 +18,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 PATH = "/recovery/move"
 NAME = "Mill Lane"
 

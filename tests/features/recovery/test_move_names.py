@@ -14,6 +14,8 @@ from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.store.local import BEEPS_BY_DEFAULT
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("handle", ["moth", None])
 def test_the_street_knows_a_new_identity_by_the_old_name(

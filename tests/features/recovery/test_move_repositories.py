@@ -14,7 +14,7 @@ from lichen.node.errors import ApiError
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime.service import Service
 
-pytestmark = pytest.mark.unix("git")
+pytestmark = [pytest.mark.slow, pytest.mark.unix("git")]
 
 
 async def call(service: Service, method: str, **members: Any) -> Any:

@@ -25,6 +25,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.automatic import automatic
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[[Callable[..., Awaitable[None]]], None]
 ADA = FRIENDS[0].id
 BEN = FRIENDS[1].id
@@ -81,6 +84,7 @@ def test_the_choice_of_friends_is_checked() -> None:
             choose_threshold(keepers, ids, wanted)
 
 
+@pytest.mark.main_path("recovery")
 def test_a_drill_confirms_those_who_answer(play: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(owner: Any, ada: Any, ben: Any) -> None:
         assert (await states(owner), await notices(ada)) == (["unchecked"] * 2, [OWNER.id])

@@ -11,7 +11,7 @@ from lichen.feed.sites import site_address
 from lichen.gossip import events
 from lichen.node.errors import ApiError
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def assert_turned_away(caller: Street, host: Street) -> None:

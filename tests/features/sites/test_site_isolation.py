@@ -18,7 +18,7 @@ from lichen.features.sites.api import ListSites
 from lichen.gossip import events
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 CUT_OFF = "has reached no other computer of your circle"
 

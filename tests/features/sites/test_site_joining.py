@@ -18,7 +18,7 @@ from lichen.feed.sites import site_address
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def state_of(computer: Street, wanted: str) -> None:
@@ -30,6 +30,7 @@ async def state_of(computer: Street, wanted: str) -> None:
     await computer.until(has_state)
 
 
+@pytest.mark.main_path("sites")
 async def test_members_go_on_through_the_standby_while_the_host_is_off(
     laptops: Laptops, until: Any
 ) -> None:

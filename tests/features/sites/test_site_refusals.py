@@ -20,7 +20,7 @@ from lichen.node.net.dialer import Dialer
 from lichen.node.net.links import Handshakes
 from lichen.node.net.transports import route
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 UPGRADE = {"sec-websocket-key": "A" * 22 + "==", "upgrade": "websocket", "connection": "upgrade"}
 

@@ -16,7 +16,7 @@ from lichen.feed.sites import site_address
 from lichen.node.errors import ApiError
 from lichen.node.signing.status import publishing_of
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_two_stale_sites_do_not_lift_the_guard(

@@ -28,7 +28,7 @@ from lichen.wire.events import (
     SendItems,
 )
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 class Stranger(LinkOwner):

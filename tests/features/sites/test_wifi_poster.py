@@ -23,7 +23,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.net.http import is_wifi_host
 
-pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 @pytest.fixture

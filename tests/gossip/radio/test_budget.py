@@ -8,6 +8,8 @@ from lichen.gossip.radio.budget import Budget, airtime_of
 from lichen.gossip.radio.interface import Channel
 from lichen.wire.lora import BANDWIDTHS_HZ, CODING_RATES, SPREADING_FACTORS, Lora
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("factor", "size", "seconds"),

@@ -11,6 +11,9 @@ from lichen.gossip.radio.station import Station
 from lichen.lab.radio.air import Site
 from lichen.lab.radio.newcomer import LONG_RANGE, ONE_PERCENT, Street
 
+pytestmark = pytest.mark.slow
+
+
 SOON_S = 300
 
 

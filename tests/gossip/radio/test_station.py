@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import pytest
 from msgspec.structs import replace
 
 from lichen.feed.message import FeedId
@@ -12,6 +13,9 @@ from lichen.gossip.radio.interface import FeedsChanged, Heard, ModemChanged, Sta
 from lichen.gossip.radio.station import Station
 from lichen.lab.radio.air import Site
 from lichen.lab.radio.scenarios import CHANNEL, RadioTown
+
+pytestmark = pytest.mark.slow
+
 
 FORGER = 0xBAD
 

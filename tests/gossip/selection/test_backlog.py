@@ -1,11 +1,15 @@
 """A backlog over several slow links, and new messages in a mesh, in virtual time."""
 
+import pytest
+
 from lichen.feed.content import Contact
 from lichen.lab.acceptance.dissemination import Mesh, sync_newcomer
 from lichen.lab.baselines.broadcast import Flood, Plumtree
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
+
+pytestmark = pytest.mark.slow
 
 
 def fetch(uplinks: list[float], feeds: int, length: int) -> tuple[float, float]:

@@ -9,7 +9,7 @@ import pytest
 from both_servers import Servers, both_servers
 from comparison import all_calls
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 CALLS = all_calls()
 

@@ -37,7 +37,7 @@ from working import Work
 
 import install
 
-pytestmark = pytest.mark.needs("js-programs")
+pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
 
 PROGRAMS = install.modules("programs")
 GIT_SSB = install.modules("gitssb")

@@ -24,6 +24,9 @@ from lichen.lab.acceptance.harness import (
 from lichen.lab.baselines.neighbours import RandomNeighbours, SsbConn
 from lichen.lab.world.peers import LabPeer
 
+pytestmark = pytest.mark.slow
+
+
 BENCH = Path(__file__).parents[3] / "bench" / "network.py"
 
 

@@ -4,6 +4,8 @@ import pytest
 
 from lichen.lab.acceptance import laptop
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("seed", "is_reset"), [(9, False), (8, True)])
 def test_a_slow_friend_is_heard_soon_after_waking(seed: int, is_reset: bool) -> None:

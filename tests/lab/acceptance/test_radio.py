@@ -2,10 +2,14 @@
 
 from statistics import fmean
 
+import pytest
+
 from lichen.gossip.radio.budget import HOUR_S
 from lichen.gossip.radio.interface import Effect, Event, Heard, StationWoke, Transmit
 from lichen.lab.radio import scenarios
 from lichen.lab.radio.air import Air, MemoryFeeds, Site
+
+pytestmark = pytest.mark.slow
 
 
 class Talker:

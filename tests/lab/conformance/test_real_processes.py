@@ -28,6 +28,9 @@ from lichen.lab.world.world import World
 from lichen.node.runtime.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 PEERS = 8
 LINKS = [(peer, (peer + 1) % PEERS) for peer in range(PEERS)] + [
     (peer, peer + 4) for peer in range(4)

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from hashlib import blake2b
 
 import msgspec
+import pytest
 
 from lichen.gossip import events
 from lichen.gossip.effects import Effect
@@ -13,6 +14,9 @@ from lichen.lab.conformance.wired import WiredWorld
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import Watcher, World
+
+pytestmark = pytest.mark.slow
+
 
 PEERS = int(os.environ.get("LICHEN_WIRED_PEERS", "12"))
 """The campaign runs 50."""

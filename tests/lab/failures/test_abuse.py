@@ -9,6 +9,9 @@ from lichen.lab.acceptance.community import draw_follows
 from lichen.lab.failures import abuse, newcomers
 from lichen.sdk import private_senders
 
+pytestmark = pytest.mark.slow
+
+
 SIZE = abuse.SCENARIO.small_size
 
 

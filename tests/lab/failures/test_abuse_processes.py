@@ -19,7 +19,7 @@ from lichen.node.runtime.home import Settings
 
 __all__ = ["start", "until"]
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 COUNT = 5
 

@@ -9,6 +9,8 @@ from lichen.apps.market.deals.content import DealTerms
 from lichen.lab.failures import bicycle
 from lichen.lab.failures.bicycle import FORK_CONTINUED, FORKED, ONE_FEED, SCENARIO
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_deal_meets_the_bounds_and_only_a_fork_hides_a_double_promise() -> None:
     result = SCENARIO.measure(1, SCENARIO.small_size)

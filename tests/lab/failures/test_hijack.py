@@ -6,6 +6,8 @@ from lichen.gossip import limits
 from lichen.lab.failures import hijack
 from lichen.lab.world.formats import SealedFormat
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _one_hijack(monkeypatch: pytest.MonkeyPatch) -> None:

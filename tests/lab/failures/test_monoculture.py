@@ -12,6 +12,9 @@ from lichen.lab.acceptance.community import reach, settle
 from lichen.lab.failures.eclipse import Eclipse
 from lichen.lab.failures.monoculture import SCENARIO, lose_room, stop_kind, surround
 
+pytestmark = pytest.mark.slow
+
+
 SIZE = SCENARIO.small_size
 
 

@@ -8,6 +8,8 @@ from lichen.lab.failures import names
 from lichen.lab.failures.names import REGISTRY, SCENARIO
 from lichen.people import acquaintances
 
+pytestmark = pytest.mark.slow
+
 
 def test_no_contact_is_lost_to_the_squatter() -> None:
     result = SCENARIO.measure(1, SCENARIO.small_size)

@@ -6,6 +6,9 @@ from lichen.gossip.connections.confidants import Confidants
 from lichen.gossip.exchange.blobs import BlobExchange
 from lichen.lab.failures.observers import SCENARIO
 
+pytestmark = pytest.mark.slow
+
+
 PAIRS = "pairs learnt by observers whom nobody follows"
 
 

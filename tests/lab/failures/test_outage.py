@@ -13,6 +13,9 @@ from lichen.lab.world.rng import Rng
 from lichen.node.runtime.limits import LAN_ANNOUNCE_S
 from lichen.wire import beeps
 
+pytestmark = pytest.mark.slow
+
+
 ONE_ROOM_KM2 = 0.01
 """At this density, five people are always within reach of each other."""
 

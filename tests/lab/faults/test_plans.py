@@ -15,6 +15,9 @@ from lichen.lab.faults.injector import Injector
 from lichen.lab.faults.plan import ROLES, draw_plan
 from lichen.lab.faults.run import CHECKS
 
+pytestmark = pytest.mark.slow
+
+
 SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", sized("30", "75")))
 
 

@@ -17,6 +17,9 @@ from lichen.lab.faults.fuzz import shrink
 from lichen.lab.faults.plan import Fault, Plan, draw_plan
 from lichen.lab.faults.run import run_plan
 
+pytestmark = pytest.mark.slow
+
+
 BUGS = runpy.run_path(str(Path(__file__).parent / "planted_bugs.py"))["BUGS"]
 SEEDS_QUICK = 60
 SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "1000"))

@@ -12,6 +12,8 @@ from lichen.lab.faults.run import run_plan
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import StepLimitError, World
 
+pytestmark = pytest.mark.slow
+
 
 def friends(world: World, count: int) -> list[LabPeer]:
     peers = [world.add_peer() for _ in range(count)]

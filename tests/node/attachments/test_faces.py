@@ -14,6 +14,9 @@ from lichen.node.attachments.files import prepare_face
 from lichen.node.attachments.scaler import SIDE_PIXELS_MAX, shrink
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 SECRET = b"52.5200N-hidden"
 ORIENTATION = 0x0112
 

@@ -30,6 +30,9 @@ from lichen.node.net.blobs import BYTES_MAX
 from lichen.node.runtime.service import Service
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 ID = f"&{'A' * 43}=.sha256"
 

@@ -17,6 +17,9 @@ from lichen.node.errors import ApiError
 from lichen.node.interface import processes
 from lichen.node.runtime.turns import for_member
 
+pytestmark = pytest.mark.slow
+
+
 P3_D50 = {
     b"rXYZ": (0.51512, 0.24120, -0.00105),
     b"gXYZ": (0.29198, 0.69225, 0.04189),

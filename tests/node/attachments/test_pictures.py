@@ -14,6 +14,9 @@ from lichen.node.attachments.files import prepare_picture
 from lichen.node.attachments.scaler import shrink_whole
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 SECRET = b"52.5200N-hidden"
 
 

@@ -9,6 +9,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from lichen.wire.events import (
     BodyType,
     CallEnded,
@@ -18,6 +20,9 @@ from lichen.wire.events import (
     OpenCall,
     SendItems,
 )
+
+pytestmark = pytest.mark.slow
+
 
 BeginSiege = Callable[..., Any]
 WANTS = ("blobs", "createWants")

@@ -18,6 +18,9 @@ from lichen.wire.events import (
 )
 from lichen.wire.packets import STREAM, encode_request, pack_header
 
+pytestmark = pytest.mark.slow
+
+
 BeginSiege = Callable[..., Any]
 JSON = 2
 FLOODS = ("too-many-calls", "call-flood", "ebt-flood")

@@ -5,8 +5,13 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, OpenCall
 from lichen.wire.packets import END, STREAM, encode_request, pack_header
+
+pytestmark = pytest.mark.slow
+
 
 BeginSiege = Callable[..., Any]
 JSON = 2

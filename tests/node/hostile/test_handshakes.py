@@ -5,7 +5,12 @@ import os
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.node.runtime import limits
+
+pytestmark = pytest.mark.slow
+
 
 BeginSiege = Callable[..., Any]
 CHALLENGE_BYTES = 64

@@ -5,7 +5,12 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.wire.events import CallKind, OpenCall
+
+pytestmark = pytest.mark.slow
+
 
 BeginSiege = Callable[..., Any]
 MakeAuthor = Callable[[int], Any]

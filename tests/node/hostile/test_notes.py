@@ -6,7 +6,12 @@ import os
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from lichen.wire.events import BodyType, CallEnded, CallKind, EndCall, OpenCall, SendItems
+
+pytestmark = pytest.mark.slow
+
 
 BeginSiege = Callable[..., Any]
 MakeAuthor = Callable[[int], Any]

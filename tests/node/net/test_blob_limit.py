@@ -10,6 +10,9 @@ from lichen.node.attachments.files import attach, open_file
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload
 
+pytestmark = pytest.mark.slow
+
+
 LARGE = b"PK\3\4" + bytes(5 << 20)
 
 

@@ -20,6 +20,9 @@ from lichen.node.runtime.service import Service
 from lichen.store.schema import delete_database
 from lichen.store.views.private import PRIVATE_FILE
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 
 

@@ -21,6 +21,9 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 Until = Callable[..., Any]
 LinkUp = Callable[..., Any]

@@ -19,6 +19,9 @@ from lichen.node.net import endpoints
 from lichen.node.net.endpoints import NEEDS_TOR, NOT_SUPPORTED, dial_reason, find_parts
 from lichen.node.runtime import limits
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Until = Callable[..., Any]

@@ -4,8 +4,13 @@ import ast
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import lichen
 from lichen.node.net.failures import FAILURES
+
+pytestmark = pytest.mark.slow
+
 
 SOURCE = Path(lichen.__file__).parent
 ENDS = {"RemoteProtocolError": 0, "doom": 1, "close": 1, "abort": 0, "_fail": 0}

@@ -16,7 +16,7 @@ from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreClosed
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 NEWCOMER, *PEOPLE = (generate_identity(bytes([number]) * 32).id for number in range(13))
 
 

@@ -13,6 +13,9 @@ from lichen.node.private import contacts
 from lichen.store.schema import delete_database
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 
+pytestmark = pytest.mark.slow
+
+
 EARLY, LATE = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 Visit = Callable[[Any], None]
 

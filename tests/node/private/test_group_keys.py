@@ -33,6 +33,9 @@ from lichen.store.views.engine import FoldEngine
 from lichen.store.views.gate import Change, correction_for
 from lichen.store.views.private import PRIVATE_FILE, PrivateReadersView, PrivateView
 
+pytestmark = pytest.mark.slow
+
+
 STRANGER = generate_identity(bytes([255]) * 32).id
 
 

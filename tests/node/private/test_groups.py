@@ -21,6 +21,9 @@ from lichen.store.log import Stored
 from lichen.store.schema import delete_database
 from lichen.store.views.private import PRIVATE_FILE
 
+pytestmark = pytest.mark.slow
+
+
 OpenPeer = Callable[..., Any]
 Until = Callable[..., Any]
 ADA, BOB, EVE, DAN = (generate_identity(bytes([number]) * 32) for number in range(1, 5))

@@ -34,6 +34,9 @@ from lichen.store.schema import delete_database
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 
+pytestmark = pytest.mark.slow
+
+
 FRIEND = generate_identity(b"\2" * 32)
 OTHERS = [generate_identity(bytes([number]) * 32).id for number in range(10, 20)]
 TEXT = "the canary sings"

@@ -29,6 +29,9 @@ from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
 from lichen.system.permissions import is_exposed
 
+pytestmark = pytest.mark.slow
+
+
 Peer = Any
 
 

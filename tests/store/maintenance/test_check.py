@@ -14,6 +14,9 @@ from lichen.store.errors import StoreReadFailed, Unreadable, WrongIdentity
 from lichen.store.maintenance.repair import settle_audit
 from lichen.store.maintenance.report import Depth
 
+pytestmark = pytest.mark.slow
+
+
 Peer = Any
 
 

@@ -18,6 +18,9 @@ from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.restore import Restore
 from lichen.system.permissions import is_exposed
 
+pytestmark = pytest.mark.slow
+
+
 KILLED = """
 import os, sys
 from pathlib import Path

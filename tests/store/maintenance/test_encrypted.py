@@ -46,6 +46,9 @@ from lichen.store.maintenance.encrypted import (
 )
 from lichen.system import files as disk
 
+pytestmark = pytest.mark.slow
+
+
 Peer = Any
 PART_BYTES = 100_000
 HEADER_BYTES = 110

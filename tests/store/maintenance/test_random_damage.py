@@ -20,7 +20,7 @@ from lichen.store.maintenance.report import Depth
 Peer = Any
 BLOCK_BYTES = 4096
 SEEDS = int(os.environ.get("LICHEN_DAMAGE_SEEDS", sized("4", "12")))
-pytestmark = pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)]
 
 
 def flip_bits(content: bytearray, _page_bytes: int, rng: random.Random) -> None:

@@ -19,7 +19,7 @@ from lichen.store.maintenance import repair as repairs
 from lichen.store.maintenance.report import Cut, Depth
 
 Peer = Any
-pytestmark = pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)]
 
 
 def spoil(peer: Peer, author: Any, sequence: int) -> None:

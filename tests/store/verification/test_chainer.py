@@ -16,6 +16,9 @@ from lichen.store.verification.chainer import Chainer
 from lichen.store.verification.process import COMMAND
 from lichen.store.verification.worker import VERIFIED_ONE_IN, chain_block, chain_texts
 
+pytestmark = pytest.mark.slow
+
+
 MakeAuthor = Callable[[int], Any]
 MakeChainer = Callable[..., Chainer]
 FORMAT = ClassicFormat()

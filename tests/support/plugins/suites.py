@@ -1,16 +1,16 @@
-"""Divides the tests between ``make test`` and ``make test-systems``, by ``tests/suites.toml``.
+"""Divides the tests between ``make test`` and ``make test-systems``.
 
-Tests whose needs the machine does not meet are left out and named. In CI they fail.
+The first runs what is not marked ``slow``, and the tests marked ``main_path``. The second runs all
+others, and again those whose cases depend on the commit. Tests whose needs the machine does not
+meet are left out and named. In CI they fail.
 """
 
 import ast
 import re
-import tomllib
 from collections import defaultdict
 from collections.abc import Generator
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
 
 import needs
 import pytest
@@ -20,16 +20,10 @@ from lichen.system.locks import take_turn
 
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
 SLICING = ("sliced", "crossed")
-SIGNS_OF_SYSTEMS = re.compile(rb"mark\.needs|hypothesis|\b(?:sliced|crossed)\(")
-"""Of the files that are not slow, the second suite imports only those that contain one of these."""
-
-
-class Lists(NamedTuple):
-    slow: list[str]
-    main_paths: dict[str, list[str]]
-
-    def all_main_paths(self) -> list[str]:
-        return [path for paths in self.main_paths.values() for path in paths]
+SLOW_FILE = re.compile(rb"(?m)^pytestmark = \[?\s*pytest\.mark\.(?:slow|campaign)\b")
+"""The first suite does not import such a file, unless it has a main path."""
+SIGNS_OF_SYSTEMS = re.compile(rb"mark\.(?:slow|needs)|hypothesis|\b(?:sliced|crossed)\(")
+"""The second suite imports only the files that contain one of these."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -37,41 +31,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 @cache
-def read_lists(project: Path) -> Lists:
-    return Lists(**tomllib.loads((project / "tests" / "suites.toml").read_text("utf-8")))
-
-
-def is_in(container: str, name: str) -> bool:
-    """Return whether a folder, file, test or case is the named one, or contains it."""
-    return name == container or name.startswith(
-        (f"{container}/", f"{container}::", f"{container}[")
-    )
-
-
-@cache
-def name_of(path: Path, config: pytest.Config) -> str:
-    return path.as_posix().removeprefix(f"{config.rootpath.as_posix()}/tests/")
-
-
-@cache
-def is_slow(path: Path, config: pytest.Config) -> bool:
-    name = name_of(path, config)
-    return any(is_in(slow_path, name) for slow_path in read_lists(config.rootpath).slow)
-
-
-@cache
-def main_paths_in(path: Path, config: pytest.Config) -> list[str]:
-    name = name_of(path, config)
-    return [
-        main_path
-        for main_path in read_lists(config.rootpath).all_main_paths()
-        if is_in(name, main_path)
-    ]
-
-
-@cache
 def needs_of_folder(path: Path, config: pytest.Config) -> set[str]:
-    return {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, name_of(path, config))}
+    tests = config.rootpath / "tests"
+    return {need for folder, need in FOLDER_NEEDS.items() if path.is_relative_to(tests / folder)}
 
 
 def needs_of(item: pytest.Item) -> set[str]:
@@ -80,11 +42,7 @@ def needs_of(item: pytest.Item) -> set[str]:
 
 
 def is_quick(item: pytest.Item) -> bool:
-    name = item.nodeid.removeprefix("tests/")
-    is_main_path = any(
-        is_in(main_path, name) for main_path in main_paths_in(item.path, item.config)
-    )
-    is_chosen = is_main_path or not is_slow(item.path, item.config)
+    is_chosen = bool(item.get_closest_marker("main_path")) or not item.get_closest_marker("slow")
     return is_chosen and needs_of(item) <= set(needs.OF_SUITE["quick"])
 
 
@@ -110,10 +68,11 @@ def is_in_suite(item: pytest.Function, suite: str) -> bool:
 
 
 @cache
-def is_imported_by(suite: str, path: Path, config: pytest.Config) -> bool:
-    if is_slow(path, config):
-        return suite != "quick" or bool(main_paths_in(path, config))
-    return suite == "quick" or bool(SIGNS_OF_SYSTEMS.search(path.read_bytes()))
+def is_imported_by(suite: str, path: Path) -> bool:
+    source = path.read_bytes()
+    if suite == "quick":
+        return b"mark.main_path" in source or not SLOW_FILE.search(source)
+    return bool(SIGNS_OF_SYSTEMS.search(source))
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -121,12 +80,12 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     suite = config.getoption("suite")
     if not suite or collection_path.suffix != ".py":
         return None
-    return not is_imported_by(suite, collection_path, config) or None
+    return not is_imported_by(suite, collection_path) or None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
     if suite := config.getoption("suite"):
-        unseen = (item for item in items if not is_imported_by("systems", item.path, config))
+        unseen = (item for item in items if not is_imported_by("systems", item.path))
         if lost := [item.nodeid for item in unseen if is_in_suite(item, "systems")]:
             raise pytest.UsageError(f"The second suite would miss {lost}; see SIGNS_OF_SYSTEMS.")
         items[:] = [item for item in items if is_in_suite(item, suite)]

@@ -14,6 +14,9 @@ from lichen.node.errors import ApiError
 from lichen.program.web_server import open_web
 from lichen.web.data.api import scope_for
 
+pytestmark = pytest.mark.slow
+
+
 REVIEWED = {
     "messagesByType": "",
     "git.list": "owner kept limit before",

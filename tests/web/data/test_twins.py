@@ -8,12 +8,16 @@ from decimal import Decimal
 from http import HTTPMethod
 from typing import Any
 
+import pytest
+
 from lichen.api import tokens
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, ShortForm
 from lichen.node.interface.page import Shown, Visit
 from lichen.node.interface.paths import segment_of
 from lichen.web.data.twins import json_response
 from lichen.words import N_, words_for
+
+pytestmark = pytest.mark.slow
 
 
 async def make_token(site: Any, **fields: str) -> str:
@@ -47,6 +51,7 @@ def test_a_twin_has_the_data_and_marks_nothing_as_read(visit: Any, writer: Any) 
     visit(scene)
 
 
+@pytest.mark.main_path("tokens")
 def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
     async def scene(site: Any) -> None:
         token, other = await make_token(site), await make_token(site, name="other")

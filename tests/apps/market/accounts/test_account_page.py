@@ -14,6 +14,9 @@ from lichen.apps.market.paths import account_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Street = list[RunningPeer]
 NAMES = ("Ana", "Bea", "Cy", "Dan")
 

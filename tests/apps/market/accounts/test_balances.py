@@ -19,7 +19,7 @@ from lichen.store.views import FoldRow
 *PEOPLE, STRANGER = (feed_id_from_bytes(bytes([number]) * 32) for number in range(4))
 ADA, BO, CY = PEOPLE
 
-pytestmark = pytest.mark.usefixtures("among_friends")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("among_friends")]
 
 
 class Log:

@@ -2,9 +2,13 @@
 
 from typing import Any
 
+import pytest
+
 from lichen.sdk import App
 from lichen.sdk.testing import peers
 from lichen.sdk.web import Answer, Page, Sent, Shown, Visit, circle_parts, message_of, segment_of
+
+pytestmark = pytest.mark.slow
 
 
 async def show_section(visit: Visit) -> Answer:

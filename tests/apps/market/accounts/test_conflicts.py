@@ -28,7 +28,7 @@ LIVES = settings(max_examples=sized(15, 100))
 IN_PARTS = pytest.mark.parametrize("part", range(sized(1, 3)))
 """Keeps each test short at the full size."""
 
-pytestmark = pytest.mark.usefixtures("among_friends")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("among_friends")]
 
 
 class Member:

@@ -2,10 +2,13 @@
 
 from typing import Any
 
+import pytest
 from circle_scenes import found_circle, refused, until
 
 from lichen.apps.circles import api as circles
 from lichen.sdk.testing import RunningPeer, peers
+
+pytestmark = pytest.mark.slow
 
 
 def ask(peer: RunningPeer, act: str, **options: Any) -> Any:

@@ -23,6 +23,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 
+pytestmark = pytest.mark.slow
+
+
 Play = Callable[..., None]
 
 

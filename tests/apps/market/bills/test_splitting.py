@@ -26,6 +26,9 @@ from lichen.sdk import ApiError
 from lichen.sdk.testing import Response, RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Street = list[RunningPeer]
 HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
 
@@ -79,6 +82,7 @@ def submit(peer: RunningPeer, page: Response, label: str, **typed: str) -> Respo
     raise AssertionError(f"no button {label}")
 
 
+@pytest.mark.main_path("market")
 def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -> None:
     ana, bea, cy = new_street
     lane = found_circle(*new_street, is_private=True)

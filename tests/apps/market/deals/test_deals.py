@@ -22,6 +22,9 @@ from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 
@@ -269,6 +272,7 @@ def test_a_public_token_reads_no_deal(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
+@pytest.mark.main_path("market")
 def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
     offered = []
 

@@ -27,6 +27,9 @@ from lichen.sdk import FeedId
 from lichen.sdk.cli import Exit
 from lichen.sdk.testing import RunningPeer, peers
 
+pytestmark = pytest.mark.slow
+
+
 Friends = list[RunningPeer]
 TRIP = Path(__file__).parent / "exports" / "trip.csv"
 DINNER = "2027-01-03,Dinner,Dining out,90.00,EUR,60.00,-30.00,-30.00"
@@ -93,6 +96,7 @@ def leave(peer: RunningPeer, circle: str, witness: RunningPeer) -> None:
     until(lambda: peer.id not in witness.call(circles.GetCircle(circle)).members)
 
 
+@pytest.mark.main_path("market")
 def test_bills_are_split_listed_and_settled(street: Friends, trip: str) -> None:
     ana, bea, cy = street
     here = ("--circle", trip)

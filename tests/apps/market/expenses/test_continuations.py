@@ -10,6 +10,9 @@ from lichen.apps.market.expenses.api import CreateBill, GetSettlement, ListBills
 from lichen.apps.market.expenses.roster import Roster, read_roster
 from lichen.sdk import FeedId
 
+pytestmark = pytest.mark.slow
+
+
 HEIR = person("heir")
 NEW_CY = person("new Cy")
 

@@ -6,6 +6,9 @@ import pytest
 from expense_checks import CHECKS
 from sizes import SLICE, sized
 
+pytestmark = pytest.mark.slow
+
+
 STORIES = sized(1000, 10_000)
 
 

@@ -24,6 +24,9 @@ from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.words import words_for
 
+pytestmark = pytest.mark.slow
+
+
 Friends = list[RunningPeer]
 
 

@@ -26,6 +26,9 @@ from lichen.apps.market.expenses.timeline import Timeline
 from lichen.feed.statements import Statement
 from lichen.sdk import ActivityItem, FeedId, MsgId
 
+pytestmark = pytest.mark.slow
+
+
 PEOPLE = [FeedId(f"@{letter * 43}=.ed25519") for letter in "ABCDE"]
 OWNER, BEA = PEOPLE[:2]
 CIRCLE: Any = SimpleNamespace(

@@ -16,6 +16,9 @@ from lichen.features.recovery.unheard import read_unheard
 from lichen.node.runtime.apps import due_duties
 from lichen.sdk.testing import RunningPeer
 
+pytestmark = pytest.mark.slow
+
+
 Friends = list[RunningPeer]
 
 

@@ -15,6 +15,9 @@ from lichen.apps.market.offers.content import DAY_MS, OFFER, encode_promise, enc
 from lichen.apps.market.paths import offer_path
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 Visit = Callable[[Any], None]
 
 

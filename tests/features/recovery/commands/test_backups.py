@@ -14,6 +14,8 @@ from commanding import run_command
 from lichen.features.recovery import backup_folder
 from lichen.store.maintenance.encrypted import find_backups
 
+pytestmark = pytest.mark.slow
+
 
 def check_words(run: Any) -> None:
     words = json.loads(run("identity", "words", "--reveal", "--json").stdout)["words"]

@@ -16,6 +16,9 @@ from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(b"m" * 32)
 WALLET = generate_identity(b"w" * 32)
 WORDS = " ".join(words_of(ME)).encode()

@@ -12,6 +12,9 @@ import pytest
 
 from lichen.feed.identity import generate_identity
 
+pytestmark = pytest.mark.slow
+
+
 ANA, BO = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 KILLER = """
 import itertools, os, signal, sys

@@ -21,6 +21,9 @@ from lichen.node.runtime.home import Home, Settings, write_secret
 from lichen.node.runtime.service import Service
 from lichen.store.maintenance.encrypted import EncryptedBackup
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(b"m" * 32)
 WORDS = " ".join(words_of(ME)).encode()
 

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
+import pytest
 from commanding import run_command
 from keepers import FRIENDS, OWNER, answers_to, befriend, carry, unguard
 from running_peers import open_peer, umask
@@ -14,6 +15,9 @@ from lichen.features.recovery.handover import hand_over
 from lichen.feed.identity import generate_identity
 from lichen.node.recovery.earlier_keys import earlier_settings
 from lichen.node.runtime.home import Home, load_identity
+
+pytestmark = pytest.mark.slow
+
 
 __all__ = ["open_peer", "umask"]
 PEOPLE = {"owner": OWNER, "ada": FRIENDS[0], "ben": FRIENDS[1]}

@@ -16,6 +16,9 @@ from lichen.features.recovery.handover import hand_over
 from lichen.feed.identity import generate_identity
 from lichen.store.maintenance.encrypted import find_backups
 
+pytestmark = pytest.mark.slow
+
+
 PATH = "/recovery/backups"
 
 

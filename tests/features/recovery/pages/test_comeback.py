@@ -21,6 +21,9 @@ from lichen.store.maintenance.encrypted import EncryptedBackup
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore
 
+pytestmark = pytest.mark.slow
+
+
 ME = generate_identity(b"\5" * 32)
 WALLET = generate_identity(b"w" * 32)
 WORDS = " ".join(words_of(ME))

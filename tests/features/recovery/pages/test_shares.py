@@ -3,12 +3,16 @@
 import re
 from typing import Any
 
+import pytest
 from keepers import OWNER, answers_to
 
 from lichen.cli.members import member
 from lichen.features.recovery.share_requests import ShareRequest
 from lichen.sdk.testing import peers
 from lichen.store.handover import SHARE_REQUEST_FILE
+
+pytestmark = pytest.mark.slow
+
 
 PATH = "/recovery/shares"
 

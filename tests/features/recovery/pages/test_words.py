@@ -10,6 +10,9 @@ from lichen.features.recovery.words import read_words, words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
+
 WORDS = "/recovery/words"
 CHECK = "/recovery/words/check"
 OFFER = "I already have an identity"

@@ -10,6 +10,8 @@ from lichen.node.errors import ApiError
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("text", "proxy"),

@@ -10,6 +10,9 @@ from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.runtime import limits
 
+pytestmark = pytest.mark.slow
+
+
 UPGRADE = (
     b"GET / HTTP/1.1\r\nHost: here\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
     b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
