@@ -12,7 +12,7 @@ from village import Person, bring
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 HOSTILE = "<img src=x onerror=alert(1)>{detail}" + "W" * 20

@@ -14,7 +14,7 @@ from recordings import PLACE, mp4
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 TO_DROP = """([name, type, data]) => {
@@ -235,6 +235,7 @@ def test_a_phone_retries_an_upload_swipes_through_pictures_and_uses_the_menu(
     assert page.evaluate("navigator.clipboard.readText()").startswith("ssb:message/classic/")
 
 
+@pytest.mark.vital
 def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:

@@ -21,7 +21,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Devices
 from windows import NARROW, MakeWebPeer, WebPeer, new_context
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("nginx")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("nginx")]
 
 NAME = "anna.localhost"
 """Browsers resolve it to loopback by themselves."""

@@ -9,7 +9,7 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 def test_a_card_in_a_chat_stays_under_the_finger(

@@ -10,7 +10,7 @@ from playwright.sync_api import Page, Route, expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 # Like a tap in Safari, this leaves the focus where it is.

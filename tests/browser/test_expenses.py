@@ -17,7 +17,7 @@ from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 NAMES = ("Ana", "Bea" + "W" * 60, "Cy" + "W" * 60)

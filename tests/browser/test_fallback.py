@@ -11,7 +11,7 @@ from playwright.sync_api import Route, expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 HANDLER = "document.addEventListener('submit', %s, true);"

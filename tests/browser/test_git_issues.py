@@ -11,7 +11,7 @@ from working import Work, lichen_environment
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60

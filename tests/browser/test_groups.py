@@ -9,7 +9,7 @@ from village import Person, bring
 
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
@@ -32,6 +32,7 @@ def until_there(window: Window, text: str) -> None:
     raise AssertionError(f"{text!r} never came")
 
 
+@pytest.mark.vital
 @pytest.mark.parametrize("has_scripts", [True, False], ids=["live", "by-forms"])
 def test_two_people_share_a_group(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, has_scripts: bool

@@ -20,7 +20,7 @@ from lichen.feed.addresses import NetAddress, encode_address
 from lichen.wire.discovery import encode_plain
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 IMPORTED = 2000

@@ -12,7 +12,7 @@ from village import Person, Village, bring, now_ms
 
 from windows import MakeWebPeer, OpenWindow, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle" * 2

@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 ROOF = {"kind": "pledge", "title": "A new roof", "options": ["200"], "unit": "EUR"}

@@ -13,7 +13,7 @@ from lichen.appkit.chat import PAGE_SIZE
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstelle"
@@ -47,6 +47,7 @@ def until_there(window: Window, text: str) -> None:
     raise AssertionError(f"{text!r} never came")
 
 
+@pytest.mark.vital
 @pytest.mark.parametrize("has_scripts", [True, False], ids=["live", "by-forms"])
 def test_two_people_write_to_each_other(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, has_scripts: bool
@@ -152,6 +153,7 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     audit_page(page)
 
 
+@pytest.mark.vital
 def test_a_draft_is_kept_until_it_is_sent(window: Window, crowd: WebPeer) -> None:
     page = window.page
     path = f"/private/{segment_of(crowd.feed)}"
@@ -194,6 +196,7 @@ def test_an_earlier_draft_that_was_not_saved_does_not_replace_the_preview(
     expect(page.get_by_label("Your text")).to_have_value("half a thought")
 
 
+@pytest.mark.vital
 def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
@@ -237,6 +240,7 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     expect(page.get_by_label("Your text")).to_have_value("a whole thought" * 100)
 
 
+@pytest.mark.vital
 def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     window: Window, tmp_path: Path
 ) -> None:
@@ -340,6 +344,7 @@ def test_on_a_phone_nothing_moves_while_one_reads_further_up(
     expect(page.get_by_label("Your text")).to_be_focused()
 
 
+@pytest.mark.vital
 def test_going_back_after_signing_out_shows_nothing_private(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:

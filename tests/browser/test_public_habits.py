@@ -11,7 +11,7 @@ from scenes import befriend
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 def test_a_newcomer_follows_the_pub_of_an_invite_link(

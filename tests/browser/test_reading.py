@@ -9,7 +9,7 @@ from playwright.sync_api import Locator, expect
 
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Pair = tuple[WebPeer, WebPeer]

@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 def test_a_row_takes_taps_and_stays_in_place(

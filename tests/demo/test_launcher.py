@@ -38,7 +38,11 @@ OUTPUTS = {
     "Value Flows": "A ladder of six twigs",
 }
 
-pytestmark = [pytest.mark.slow, pytest.mark.unix("the README's commands need make")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.rotating,
+    pytest.mark.unix("the README's commands need make"),
+]
 
 
 @pytest.fixture
@@ -122,6 +126,7 @@ def test_a_demo_that_ends_meanwhile_leaves_no_identity(
     assert list(empty_machine.iterdir()) == []
 
 
+@pytest.mark.vital
 @pytest.mark.parametrize("words", ["start", "service install", "stop", "-- -q start"])
 def test_no_command_leaves_the_demo(words: str, empty_machine: Path) -> None:
     assert run(["demo", *words.split()]) == Exit.USAGE

@@ -28,7 +28,11 @@ RESULTS = (
 )
 """One answer in each scene."""
 
-pytestmark = [pytest.mark.slow, pytest.mark.unix("Windows cannot host git repositories")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.rotating,
+    pytest.mark.unix("Windows cannot host git repositories"),
+]
 
 
 async def play(tour: Tour, scene: Scene) -> set[str]:

@@ -21,7 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 PAGES = {

@@ -10,7 +10,7 @@ from peers import Peer, PeerError, wait_until
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from sizes import crossed
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 KINDS = ("modern", "legacy")

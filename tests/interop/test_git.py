@@ -10,7 +10,7 @@ import pytest
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from working import Work, lichen_environment
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("js-programs")]
 
 PROJECT = Path(__file__).resolve().parents[2]
 EARLY_COMMIT = "6e59186e8c047cd29e9c6996de31a112860864a5"
@@ -128,6 +128,7 @@ def test_git_ssb_reads_and_pushes_past_a_republication(pair: Pair) -> None:
     assert pair.fetch_old(url, copy).refs() == pair.fetch_old(url).refs() == pair.old.refs()
 
 
+@pytest.mark.vital
 def test_private_repository_of_git_ssb_is_cloned_and_answered(pair: Pair) -> None:
     url = pair.create_old("--recps", f"{pair.lichen.feed},{pair.server.feed}")
     pair.old.grow(12, tags=2)

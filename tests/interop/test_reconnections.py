@@ -17,7 +17,7 @@ from scenes import SYNC_S_MAX, MadeFeed, MakePeer, befriend, load
 from lichen.feed.invites import ROOM_SEED
 from lichen.feed.rooms import tunnel_address
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 PRIVATE_METHODS = ("env", f"NODE_OPTIONS=--require={Path(__file__).with_name('private.js')}")

@@ -14,7 +14,7 @@ from networks import ip
 
 from lichen.cli.exits import Exit
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 @pytest.fixture(params=FLAVOURS)
@@ -23,6 +23,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Phone]:
         yield Phone(tmp_path / "phone", request.param, stack)
 
 
+@pytest.mark.vital
 def test_the_imitation_denies_what_android_denies(phone: Phone) -> None:
     attempts = ["cat /proc/net/tcp", "cat /proc/stat", "ip address", "touch a; ln a b"]
     refusals = phone.run("sh", "-c", "; ".join(attempts), code=1).stderr
@@ -75,6 +76,7 @@ def test_times_are_in_the_zone_of_the_phone(phone: Phone) -> None:
     assert "19:00" in phone.run("lichen", "gathering", "list").stdout
 
 
+@pytest.mark.vital
 def test_a_backup_outlasts_termux_and_no_second_copy_publishes(phone: Phone) -> None:
     phone.storage.shared.mkdir()
     phone.run("lichen", "post", "Hello")

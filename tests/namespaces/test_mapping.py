@@ -11,7 +11,7 @@ from peers import wait_until
 
 from lichen.feed.addresses import parse_net_address
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("router")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("router")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 WAIT_S_MAX = 60
@@ -168,6 +168,7 @@ def test_what_pcp_opened_before_a_kill_is_renewed_by_the_next_run(start: Start) 
         assert router.mappings() == []
 
 
+@pytest.mark.vital
 @pytest.mark.campaign
 def test_a_peer_on_loopback_sends_nothing_to_the_router(start: Start) -> None:
     with homes(Kind("cooperative", has_ipv6=True)) as (home,):

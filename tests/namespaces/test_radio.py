@@ -15,7 +15,7 @@ from air import DEVICE, DireWolf, air
 from lichen_peer import LichenPeer
 from peers import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("direwolf")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("direwolf")]
 
 IN_RANGE = {"anna": ["bert"], "bert": ["anna", "cleo"], "cleo": ["bert"]}
 CROSSING_S_MAX = 900
@@ -74,6 +74,7 @@ def check_airtime(peers: Sequence[LichenPeer], modems: Mapping[str, DireWolf]) -
         assert 0 < real_s <= counted_s
 
 
+@pytest.mark.vital
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("bitrate", [2400, pytest.param(1200, marks=pytest.mark.campaign)])
 def test_a_post_a_private_message_and_an_answer_cross_two_hops(

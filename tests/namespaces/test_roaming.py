@@ -11,7 +11,7 @@ import pytest
 from networks import INTERFACE, Machine, network
 from peers import wait_until
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 POST = {"type": "post", "text": "are you there?"}

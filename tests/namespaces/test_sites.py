@@ -23,7 +23,7 @@ from public_sites import AUTHORITY, own_address
 
 from lichen.feed.sites import site_address
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("router", "nginx")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("router", "nginx")]
 
 SERVING = ("--no-lan", "--no-web", "--no-pubs")
 # Lichen does not dial reserved names. No namespace has a route to a name server.
@@ -197,6 +197,7 @@ def test_the_released_nginx_file_needs_no_change(street: Street) -> None:
     assert eve.call("host.checkTakeOver", {"circle": "mill"})["hostAnswers"]
 
 
+@pytest.mark.vital
 def test_a_name_that_leads_into_the_own_house_is_not_dialled(street: Street) -> None:
     street.start_nginx(SITE)
     ana = street.start_host()

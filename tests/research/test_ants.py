@@ -14,7 +14,7 @@ from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
 from lichen.research.rng import ArrayRng
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 def test_the_law_is_the_mean_of_many_runs() -> None:

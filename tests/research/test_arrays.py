@@ -37,7 +37,7 @@ from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
 from lichen.research.rng import ArrayRng
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 NETS = {

@@ -16,7 +16,7 @@ from lichen.lab.failures.scenario import Chart, Defaults, Result
 from lichen.lab.labels import spell_out
 from lichen.research import parallel
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Lichen = Callable[..., Any]

@@ -17,7 +17,7 @@ from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.reproduce.catalogue import NAMES
 from lichen.research.reproduce.table import Row
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Lichen = Callable[..., Any]

@@ -22,7 +22,7 @@ from lichen.research.experiments.catalogue import (
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values, perform
 from lichen.research.experiments.topology import best_of_both
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 SMALL: dict[str, Values] = {

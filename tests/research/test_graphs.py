@@ -31,7 +31,7 @@ from lichen.research.graphs.measures import (
 )
 from lichen.research.rng import ArrayRng
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 GRAPHS = {

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from lichen.research.reproduce import jobs, stigmergy
 from lichen.research.reproduce.table import EXACT, Figure, at_most
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Lichen = Callable[..., Any]

@@ -25,7 +25,7 @@ from lichen.research.rng import ArrayRng
 from lichen.research.sweeps import plan
 from lichen.words import words_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Lichen = Callable[..., Any]

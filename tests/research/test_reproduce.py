@@ -28,7 +28,7 @@ from lichen.research.reproduce.table import (
     within_share,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 MANUAL = Path(__file__).parents[2] / "docs/explanation/lab.md"

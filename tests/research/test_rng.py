@@ -5,7 +5,7 @@ import pytest
 
 from lichen.research.rng import ArrayRng
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 KNOWN = ["0x1.075e4bf20fc42p-1", "0x1.4c60edb4d7a00p-7", "0x1.5c9e32debbbf8p-2"]

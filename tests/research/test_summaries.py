@@ -12,7 +12,7 @@ from lichen.research.report.page import report
 from lichen.research.report.summaries import summary
 from lichen.words import words_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 ENGLISH = words_for("en")

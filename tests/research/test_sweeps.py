@@ -19,7 +19,7 @@ from lichen.research.experiments.catalogue import FLOOD
 from lichen.research.experiments.experiment import ParameterError, Run, parse_seeds
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Lichen = Callable[..., Any]

@@ -54,6 +54,19 @@ pytestmark = pytest.mark.slow
 def test_cut(): pass
 """,
 }
+ROTATING_FILES = {
+    "feed/test_many.py": """
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
+@pytest.mark.parametrize("case", "abc")
+def test_many(case): pass
+@pytest.mark.vital
+def test_privacy(): pass
+""",
+    "feed/test_single.py": """
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
+def test_single(): pass
+""",
+}
 LISTING_PARTS = """
 import sys, pytest
 class Listing:
@@ -66,10 +79,12 @@ sys.exit(pytest.main(["--suite=quick", "--collect-only", *sys.argv[1:]], plugins
 """Prints the part that each main path of the first suite shows."""
 
 
-def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, str], str]:
+def run_suite(
+    project: Path, suite: str, files: dict[str, str] = FILES, **variables: str
+) -> tuple[dict[str, str], str]:
     """Run the sample on a machine without a browser; return each test's outcome and the output."""
     shutil.copy(TESTS.parent / "pyproject.toml", project)
-    for name, text in FILES.items():
+    for name, text in files.items():
         file = project / "tests" / name
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(f"import pytest\n{text}")
@@ -101,6 +116,20 @@ def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_pat
     outcomes, _ = run_suite(tmp_path, "systems", LICHEN_SLICE="1", CI="true")
     passed = dict.fromkeys(("cut", "marked", "sliced[b]", "indirect", "case[b]"), "PASSED")
     assert outcomes == passed | {"needy": "ERROR", "story_end": "ERROR"}
+
+
+def test_three_slices_run_a_rotating_file_and_each_runs_its_vital_tests(tmp_path: Path) -> None:
+    in_turn = []
+    for number in "012":
+        outcomes, _ = run_suite(tmp_path, "systems", ROTATING_FILES, LICHEN_SLICE=number)
+        assert outcomes.keys() >= {"privacy", "single"}
+        in_turn.append(sorted(outcomes.keys() - {"privacy", "single"}))
+    assert sorted(in_turn) == [["many[a]"], ["many[b]"], ["many[c]"]]
+
+
+def test_the_full_size_runs_a_rotating_file_whole(tmp_path: Path) -> None:
+    outcomes, _ = run_suite(tmp_path, "systems", ROTATING_FILES, LICHEN_FULL_SIZE="1")
+    assert outcomes.keys() == {"many[a]", "many[b]", "many[c]", "privacy", "single"}
 
 
 def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from lichen.sdk import N_, ActivityItem, MsgId, Subscription, words_for
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 class Lane:

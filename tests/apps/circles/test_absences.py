@@ -15,7 +15,7 @@ from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 DATES = "2099-01-01", "2099-01-02"

@@ -25,7 +25,7 @@ from lichen.apps.circles.polls import actions, closes, deadlines
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -182,6 +182,7 @@ def test_a_street_that_lost_its_seat_is_named() -> None:
     assert copies.unseated_delegates(log.tally(proposal)) == [BEN]
 
 
+@pytest.mark.vital
 def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy, is_private=True)

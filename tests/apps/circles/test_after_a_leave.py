@@ -16,7 +16,7 @@ from lichen.node.runtime.service import Service
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]

@@ -17,7 +17,7 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk.cli import Output
 from lichen.sdk.testing import Response, RunningPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]

@@ -15,7 +15,7 @@ from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 from lichen.words import words_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]

@@ -18,7 +18,7 @@ from lichen.apps.circles.wording import Wording
 from lichen.sdk.cli import WORDS
 from lichen.sdk.testing import RunningPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -195,6 +195,7 @@ def test_a_job_of_today_is_a_shift_and_a_plain_slot_is_corrected(trio: Trio) -> 
     assert options == [("Tea", 1, 1), ("Cake", 0, 3)]
 
 
+@pytest.mark.vital
 def test_a_changed_sign_up_gets_no_fallback_and_a_signed_one_corrects_nothing(trio: Trio) -> None:
     ana = trio[0]
     old = ask(ana, None, "sign-up", "Cake", "Tea", title="Fair")

@@ -12,7 +12,7 @@ from lichen.sdk import JsonValue, MsgId
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -40,6 +40,7 @@ def again(peer: RunningPeer, key: MsgId) -> MsgId:
     return until(lambda: poll(peer, key).replaced_by)
 
 
+@pytest.mark.vital
 def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy, is_private=True)
@@ -88,6 +89,7 @@ def test_the_warning_before_a_block_is_about_the_continuation(trio: Trio) -> Non
     assert ("They are the steward" in warning, "You are the steward" in warning) == (True, False)
 
 
+@pytest.mark.vital
 def test_who_is_removed_from_a_continuation_is_neither_a_member_nor_awaited(trio: Trio) -> None:
     ana, ben, cy = trio
     new = continued(ana, ben, found_circle(ana, ben, cy, is_private=True))
@@ -191,6 +193,7 @@ def test_a_chain_of_continuations_is_one_street(trio: Trio) -> None:
     assert circle(cy, first).notes == []
 
 
+@pytest.mark.vital
 def test_whoever_is_removed_before_following_stays_out(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy)
@@ -231,6 +234,7 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
     assert "Before:" not in text_of(cy.get(poll_path(shifts)))
 
 
+@pytest.mark.vital
 def test_a_private_block_keeps_nobody_from_following(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy)

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until
 from saved_scenes import shared_scene
+from sizes import sliced
 
 from lichen.apps.circles import api, app
 from lichen.apps.circles.membership import deputies, news
@@ -117,18 +118,17 @@ def move_away(peer: RunningPeer, circle: MsgId) -> None:
     until(lambda: "You have left the circle" in text_of(peer.get(f"{MOVING_AWAY}?begun")))
 
 
-@pytest.mark.parametrize(
-    "history",
-    [
-        "replaced",
-        "replaced continued",
-        "continued replaced",
-        "replaced refounded",
-        "refounded replaced",
-        "removed replaced",
-        "left replaced",
-    ],
-)
+REPLACEMENT_PAIRS = [
+    "replaced continued",
+    "continued replaced",
+    "replaced refounded",
+    "refounded replaced",
+    "removed replaced",
+    "left replaced",
+]
+
+
+@pytest.mark.parametrize("history", ["replaced", *sliced(REPLACEMENT_PAIRS, 3)])
 def test_moving_away_names_what_an_earlier_key_has_left(street: Street, history: str) -> None:
     promise_everything(street)
     street.happen(history)
@@ -260,7 +260,7 @@ TOLD = {
 
 
 @pytest.mark.parametrize("event", TOLD)
-@pytest.mark.parametrize("history", ["{}", "{} continued", "continued {}"])
+@pytest.mark.parametrize("history", ["{}", *sliced(["{} continued", "continued {}"], 2)])
 def test_a_key_is_told_why_it_is_out(street: Street, event: str, history: str) -> None:
     street.happen(history.format(event))
     assert_told(street, *TOLD[event])

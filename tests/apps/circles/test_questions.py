@@ -10,7 +10,7 @@ from lichen.apps.circles import api
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -214,6 +214,7 @@ def test_edits_and_deletions_change_no_result(trio: Trio) -> None:
     assert (poll(ana, key), before.state) == (before, "checked")
 
 
+@pytest.mark.vital
 def test_nothing_of_a_private_circle_is_public(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, name="Secret Lane", is_private=True)

@@ -13,7 +13,7 @@ from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -234,6 +234,7 @@ def test_a_street_is_told_that_the_village_closed_without_it(trio: Trio, skip_da
         assert "waiting" not in notes(cy, copy)
 
 
+@pytest.mark.vital
 def test_a_public_street_is_told_that_a_private_question_cannot_reach_it(trio: Trio) -> None:
     ana, ben, _cy = trio
     council = found_circle(ana, ben, name="Council", is_private=True)
@@ -246,6 +247,7 @@ def test_a_public_street_is_told_that_a_private_question_cannot_reach_it(trio: T
     assert (poll(ben, key).cannot_answer, notes(ana, key)) == ("seat-public", {"seat-public"})
 
 
+@pytest.mark.vital
 def test_a_seat_moves_with_a_private_street(trio: Trio) -> None:
     ana, ben, cy = trio
     street = found_circle(ana, ben, is_private=True)

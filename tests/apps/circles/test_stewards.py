@@ -12,7 +12,7 @@ from lichen.sdk import JsonValue
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Trio = list[RunningPeer]
@@ -178,6 +178,7 @@ def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
             ben.call(api.Invite(key, [cy.id]))
 
 
+@pytest.mark.vital
 def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:
     ana, ben, _cy = trio
     public = found_circle(ana, ben)

@@ -12,7 +12,7 @@ from lichen.features.sites import contacts
 from lichen.node.runtime import online_time
 from lichen.sdk.testing import RunningPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 WAITS = "have not been in touch since the deadline"

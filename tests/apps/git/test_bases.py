@@ -16,7 +16,7 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.team.rules import Trust
 from lichen.node.errors import ApiError
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 LOWER = "refs/heads/lower"

@@ -11,7 +11,7 @@ from peers import wait_until
 from scenes import befriend
 from working import Work, lichen_environment
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 GUIDES = Path(__file__).resolve().parents[3] / "docs" / "guides"

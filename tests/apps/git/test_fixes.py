@@ -9,7 +9,7 @@ from lichen.apps.git.app import issue_path
 from lichen.apps.git.pages.frame import repo_path
 from lichen.node.interface.paths import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 async def open_issue(git_project: Any, title: str = "Leak") -> str:
@@ -93,6 +93,7 @@ def test_only_the_default_branch_closes(visit: Any, project: Any, writer: Any) -
     visit(scene)
 
 
+@pytest.mark.vital
 def test_a_private_request_leaves_public_issues_alone(visit: Any, project: Any) -> None:
     async def scene(site: Any) -> None:
         public = await project(site, {"a": "1"})

@@ -24,7 +24,7 @@ from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.sdk import Peer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 MAIN = "refs/heads/main"
@@ -143,6 +143,7 @@ def test_a_copy_needs_the_messages_of_every_maintainer(start_peer: Any, tmp_path
     assert lichen_git(owners, "sync", "notes", "--replicas", "1")[1]["holders"] == [mirror.feed]
 
 
+@pytest.mark.vital
 def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -> None:
     owner, leaver, reader, mirror = (start_peer() for _ in range(4))
     owners, leavers, readers = (
@@ -185,6 +186,7 @@ def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -
     assert (readers.refs(), reader.received(leaver.feed)) == (leavers.refs(), 0)
 
 
+@pytest.mark.vital
 def test_a_circle_republishes_under_its_new_key(start_peer: Any, tmp_path: Path) -> None:
     owner = start_peer()
     leaver = start_peer()

@@ -26,7 +26,7 @@ from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
 from lichen.words import words_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Street = list[RunningPeer]
@@ -196,6 +196,7 @@ def test_added_terms_are_not_agreed_to_with_one_tap(street: Street, lane: str) -
     assert 'value="agree"' not in page.text
 
 
+@pytest.mark.vital
 def test_pictures_and_changes_keep_the_readers(street: Street, lane: str, tmp_path: Path) -> None:
     ana, bea, _cy = street
     Image.new("RGB", (8, 8)).save(tmp_path / "saw.png")
@@ -259,6 +260,7 @@ def test_without_the_network_the_market_leads_to_the_circle(street: Street, lane
     assert 'value="need" checked' in cy.get("/market/add?side=need").text
 
 
+@pytest.mark.vital
 def test_two_circles_do_not_mix_and_a_lender_can_leave(street: Street, lane: str) -> None:
     ana, bea, cy = street
     choir = found_circle(ana, bea, name="Choir", is_private=True)

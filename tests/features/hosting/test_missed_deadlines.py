@@ -21,7 +21,12 @@ from lichen.node.interface.replication import Replication
 from lichen.node.runtime.uptimes import read_uptime, save_uptime
 from lichen.web.phone_time import BROWSER_TIME
 
-pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.rotating,
+    pytest.mark.anyio,
+    pytest.mark.unix("Windows cannot host"),
+]
 
 AWAY = "their host's computer was out of reach"
 

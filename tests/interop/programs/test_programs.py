@@ -37,7 +37,7 @@ from working import Work
 
 import install
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("js-programs")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("js-programs")]
 
 PROGRAMS = install.modules("programs")
 GIT_SSB = install.modules("gitssb")
@@ -100,6 +100,7 @@ def path_of(link: str) -> str:
     return "/" + quote(link, safe="")
 
 
+@pytest.mark.vital
 def test_ssb_client_reads_the_old_log_on_the_socket(account: Account) -> None:
     local = on_socket(account)
     log = local.call("createLogStream", {"limit": len(VALUES)})
@@ -186,6 +187,7 @@ def test_git_ssb_clones_what_it_pushed(account: Account, pushed: Work) -> None:
     assert (clone.path / "noise.bin").read_bytes() == (pushed.path / "noise.bin").read_bytes()
 
 
+@pytest.mark.vital
 def test_git_ssb_keeps_a_private_repository_private(
     account: Account, client: Client, pushed: Work
 ) -> None:

@@ -24,7 +24,7 @@ from lichen.lab.acceptance.harness import (
 from lichen.lab.baselines.neighbours import RandomNeighbours, SsbConn
 from lichen.lab.world.peers import LabPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 BENCH = Path(__file__).parents[3] / "bench" / "network.py"

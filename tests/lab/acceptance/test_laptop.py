@@ -4,7 +4,7 @@ import pytest
 
 from lichen.lab.acceptance import laptop
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 @pytest.mark.parametrize(("seed", "is_reset"), [(9, False), (8, True)])

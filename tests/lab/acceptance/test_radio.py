@@ -9,7 +9,7 @@ from lichen.gossip.radio.interface import Effect, Event, Heard, StationWoke, Tra
 from lichen.lab.radio import scenarios
 from lichen.lab.radio.air import Air, MemoryFeeds, Site
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 class Talker:

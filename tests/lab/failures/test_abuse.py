@@ -9,7 +9,7 @@ from lichen.lab.acceptance.community import draw_follows
 from lichen.lab.failures import abuse, newcomers
 from lichen.sdk import private_senders
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 SIZE = abuse.SCENARIO.small_size

@@ -6,7 +6,7 @@ from lichen.gossip import limits
 from lichen.lab.failures import hijack
 from lichen.lab.world.formats import SealedFormat
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 @pytest.fixture(autouse=True)

@@ -12,7 +12,7 @@ from lichen.lab.acceptance.community import reach, settle
 from lichen.lab.failures.eclipse import Eclipse
 from lichen.lab.failures.monoculture import SCENARIO, lose_room, stop_kind, surround
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 SIZE = SCENARIO.small_size

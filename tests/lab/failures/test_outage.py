@@ -13,7 +13,7 @@ from lichen.lab.world.rng import Rng
 from lichen.node.runtime.limits import LAN_ANNOUNCE_S
 from lichen.wire import beeps
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 ONE_ROOM_KM2 = 0.01
@@ -50,6 +50,7 @@ def short_outage(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "HOURS", (0.0, 0.5))
 
 
+@pytest.mark.vital
 @pytest.mark.usefixtures("short_outage")
 def test_beeps_reach_the_circle_and_nobody_else(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(beeping_town, "CIRCLE_SIZE", 3)

@@ -1,12 +1,15 @@
 """Divides the tests between ``make test`` and ``make test-systems``.
 
 The first runs what is not marked ``slow``, and the tests marked ``main_path``. The second runs all
-others, and again those whose cases depend on the commit. Tests whose needs the machine does not
-meet are left out and named. In CI they fail.
+others, and again those whose cases depend on the commit. Of a file that is marked ``rotating``, it
+runs a third and all that is marked ``vital``.
+
+Tests whose needs the machine does not meet are left out and named. In CI they fail.
 """
 
 import ast
 import re
+import zlib
 from collections import defaultdict
 from collections.abc import Generator
 from functools import cache
@@ -20,6 +23,7 @@ from lichen.system.locks import take_turn
 
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
 SLICING = ("sliced", "crossed")
+TURNS = 3
 SLOW_FILE = re.compile(rb"(?m)^pytestmark = \[?\s*pytest\.mark\.(?:slow|campaign)\b")
 """The first suite does not import such a file, unless it has a main path."""
 SIGNS_OF_SYSTEMS = re.compile(rb"mark\.(?:slow|needs)|hypothesis|\b(?:sliced|crossed)\(")
@@ -67,6 +71,20 @@ def is_in_suite(item: pytest.Function, suite: str) -> bool:
     return is_quick(item) if suite == "quick" else not is_quick(item) or is_varied(item)
 
 
+def resting(items: list[pytest.Function]) -> set[pytest.Function]:
+    """Return the rotating tests that this slice leaves out. Each file keeps at least one."""
+    by_file = defaultdict(list)
+    for item in sorted(items, key=lambda item: item.nodeid):
+        if item.get_closest_marker("rotating") and not item.get_closest_marker("vital"):
+            by_file[item.path].append(item)
+    left_out = set()
+    for path, tests in by_file.items():
+        # Without a shift, one slice would get the larger part of every file.
+        shift = zlib.crc32(path.name.encode())
+        left_out |= {*tests} - {*sizes.sliced(tests, min(TURNS, len(tests)), shift)}
+    return left_out
+
+
 @cache
 def is_imported_by(suite: str, path: Path) -> bool:
     source = path.read_bytes()
@@ -88,7 +106,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
         unseen = (item for item in items if not is_imported_by("systems", item.path))
         if lost := [item.nodeid for item in unseen if is_in_suite(item, "systems")]:
             raise pytest.UsageError(f"The second suite would miss {lost}; see SIGNS_OF_SYSTEMS.")
-        items[:] = [item for item in items if is_in_suite(item, suite)]
+        chosen = [item for item in items if is_in_suite(item, suite)]
+        left_out = resting(chosen) if suite == "systems" else set()
+        items[:] = [item for item in chosen if item not in left_out]
 
 
 @cache

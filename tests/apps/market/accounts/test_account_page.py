@@ -14,7 +14,7 @@ from lichen.apps.market.paths import account_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Street = list[RunningPeer]

@@ -15,6 +15,9 @@ from lichen.features.recovery.api.move import PreviewMove
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
+
+
 Street = list[RunningPeer]
 
 

@@ -26,7 +26,7 @@ from lichen.sdk import ApiError
 from lichen.sdk.testing import Response, RunningPeer, peers
 from lichen.sdk.web import segment_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Street = list[RunningPeer]
@@ -510,6 +510,7 @@ def test_a_bill_without_its_author_names_a_share_that_is_left_out(
     assert "All shares are confirmed" in text_of(ana.get(bill_path(share)))
 
 
+@pytest.mark.vital
 def test_a_bill_of_an_older_version_is_not_called_complete_on_a_guess(
     street: Street, lane: str
 ) -> None:

@@ -27,7 +27,7 @@ from lichen.sdk import FeedId
 from lichen.sdk.cli import Exit
 from lichen.sdk.testing import RunningPeer, peers
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Friends = list[RunningPeer]

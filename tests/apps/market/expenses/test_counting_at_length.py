@@ -6,7 +6,7 @@ import pytest
 from expense_checks import CHECKS
 from sizes import SLICE, sized
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 STORIES = sized(1000, 10_000)

@@ -23,6 +23,9 @@ from lichen.apps.market.expenses.api import (
 from lichen.apps.market.expenses.content import BILL, NUMBER_LIMIT, tag_of
 from lichen.sdk.testing import RunningPeer
 
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
+
+
 Friends = list[RunningPeer]
 
 
@@ -381,6 +384,7 @@ def test_a_bill_for_a_leaver_is_pointed_out(street: Friends, trip: str) -> None:
     assert ana.call(DisputeBill(late, leaver=cy.id)).charged_leavers == []
 
 
+@pytest.mark.vital
 def test_a_removal_for_good_drops_later_bills() -> None:
     with friends(3) as (ana, bea, cy):
         trip = found_circle(ana, bea, cy, is_private=True)

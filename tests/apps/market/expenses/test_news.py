@@ -24,7 +24,7 @@ from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.words import words_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 Friends = list[RunningPeer]
@@ -159,6 +159,7 @@ def test_an_import_is_one_item(street: Friends, trip: str) -> None:
     assert item.link == expenses_path(trip)
 
 
+@pytest.mark.vital
 def test_a_bill_notifies_once_and_without_its_amount(street: Friends, trip: str) -> None:
     ana, bea, _cy = street
     Reader(bea)
@@ -225,6 +226,7 @@ def test_a_leaver_who_is_paid_too_much(street: Friends, trip: str) -> None:
     assert other.news() == ["{name} has left, and a repayment to them is more than was due"]
 
 
+@pytest.mark.vital
 def test_an_update_makes_a_waiting_share_count(street: Friends) -> None:
     ana, bea, _cy = street
     with patch("lichen.feed.circles.READS", READS_KEYS):

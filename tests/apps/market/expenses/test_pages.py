@@ -14,6 +14,9 @@ from lichen.apps.market.paths import expense_path, expenses_path
 from lichen.sdk.testing import Response, RunningPeer
 from lichen.sdk.web import segment_of
 
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
+
+
 Friends = list[RunningPeer]
 HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
 
