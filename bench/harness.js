@@ -5,7 +5,7 @@
 
 const fs = require("fs")
 const zlib = require("zlib")
-const readline = require("readline")
+const { readLines } = require("../tests/js/lines")
 
 const BATCH = 1000
 
@@ -25,7 +25,7 @@ async function load (ssb, lines) {
     ssb.db.addOOOBatch(batch, (error) => (error ? reject(error) : resolve()))
   })
   let batch = []
-  for await (const line of readline.createInterface({ input })) {
+  for await (const line of readLines(input)) {
     batch.push(JSON.parse(line).value)
     if (batch.length === BATCH) {
       await add(batch)

@@ -7,11 +7,11 @@
 
 const fs = require("fs")
 const path = require("path")
-const readline = require("readline")
 const zlib = require("zlib")
 const pull = require("pull-stream")
 const caps = require("ssb-caps")
 const keys = require("ssb-keys")
+const { readLines } = require("./lines")
 
 console.log = console.info = console.error
 
@@ -172,13 +172,12 @@ function readValues (file) {
 }
 
 // Do what standard input says until it ends.
-function serve (ssb, methods) {
+async function serve (ssb, methods) {
   methods.stop = async () => {
     await new Promise((resolve) => ssb.close(true, resolve))
     setTimeout(() => process.exit(0), 50)
   }
-  const lines = readline.createInterface({ input: process.stdin, crlfDelay: Infinity })
-  lines.on("line", async (line) => {
+  const answer = async (line) => {
     const { id, method, args } = JSON.parse(line)
     try {
       if (!methods[method]) throw new Error(`no method ${method}`)
@@ -187,9 +186,11 @@ function serve (ssb, methods) {
     } catch (error) {
       tell({ id, error: words(error) })
     }
-  })
-  lines.on("close", () => process.exit(0))
+  }
   tell({ event: "ready", feed: ssb.id, address: ssb.getAddress(settings.host ? "private" : "device") })
+  // Without waiting: a request may wait for what a later one does.
+  for await (const line of readLines(process.stdin)) answer(line)
+  process.exit(0)
 }
 
 module.exports = { Clock, call, collect, commonMethods, configure, readValues, serve, settings }

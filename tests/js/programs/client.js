@@ -4,10 +4,10 @@
 // came back: {value}, {items}, or either with {error}. A source is closed after `take` items.
 // `then` lists calls that are made once it has given `after` items.
 
-const readline = require("readline")
 const { promisify } = require("util")
 const pull = require("pull-stream")
 const connect = require("ssb-client")
+const { readLines } = require("../lines")
 
 console.log = console.error
 
@@ -72,7 +72,7 @@ function perform (ssb, manifest, asked) {
 async function main () {
   const ssb = await connect(null, { host: "127.0.0.1", remote: process.argv[2] })
   const manifest = await promisify(ssb.manifest)()
-  for await (const line of readline.createInterface({ input: process.stdin })) {
+  for await (const line of readLines(process.stdin)) {
     const asked = JSON.parse(line)
     if (asked.name.startsWith("chess.")) require("./chess")(ssb, manifest)
     process.stdout.write(JSON.stringify(await perform(ssb, manifest, asked)) + "\n")
