@@ -254,25 +254,6 @@ $(INSTALLED)/ready: requirements/base.lock pyproject.toml $(shell find src/liche
 	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall $(BUILD)/lichen-*.whl
 	touch $@
 
-RELEASED := $(BUILD)/released
-FIRST_HOST := $(BUILD)/released-0.3.0
-RELEASED_0_4_0 := $(BUILD)/released-0.4.0
-RELEASED_0_5_0 := $(BUILD)/released-0.5.0
-
-$(RELEASED)/ready: COMMIT := d883760c
-$(FIRST_HOST)/ready: COMMIT := b76538dc
-$(RELEASED_0_4_0)/ready: COMMIT := a7f43747
-$(RELEASED_0_5_0)/ready: COMMIT := f7ebb7a9
-
-# These releases keep their lock file at the top of the source.
-$(RELEASED)/ready $(FIRST_HOST)/ready $(RELEASED_0_4_0)/ready $(RELEASED_0_5_0)/ready: | setup
-	$(PYTHON) -m venv --clear $(@D)
-	git archive --prefix source/ $(COMMIT) | tar -x -C $(@D)
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(@D)/source/requirements.lock
-	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(@D) $(@D)/source
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps $(@D)/lichen-*.whl
-	touch $@
-
 bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same run; prints every figure
 	$(BIN)/python bench/run.py
 	$(BIN)/python bench/boxes.py
@@ -300,7 +281,7 @@ bench-failures: setup ## the board of seven failures with 1,000 peers, into buil
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
 	$(BIN)/python bench/git.py
 
-bench-hosting: setup chromium $(INSTALLED)/ready $(FIRST_HOST)/ready $(RELEASED_0_5_0)/ready ## measure a host with 30 members beside release 0.5.0; with 45, 198 and in year three beside 0.3.0
+bench-hosting: setup chromium $(INSTALLED)/ready ## measure a host with 30 members beside 30 ordinary peers; then with 45, 198 and in year three
 	$(BIN)/python bench/hosting.py $(PARTS)
 
 bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
@@ -309,10 +290,10 @@ bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, 
 bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, also on one core; then every main page
 	$(BIN)/python bench/large.py $(PARTS)
 
-bench-light: setup chromium $(INSTALLED)/ready $(RELEASED)/ready ## bytes written, CPU of commands and chat, release 0.2.0 in the same run
+bench-light: setup chromium $(INSTALLED)/ready ## measure what a small computer notices: bytes written, CPU of commands and chat, starts
 	$(BIN)/python bench/light.py $(PARTS)
 
-bench-lines: setup js $(INSTALLED)/ready $(RELEASED_0_4_0)/ready ## measure files, sync and clone on a slow and a far line, beside 0.4.0 and ssb-server; needs root
+bench-lines: setup js $(INSTALLED)/ready ## measure files, sync and clone on a slow and a far line, beside ssb-server; needs root
 	$(BIN)/python bench/lines.py $(PARTS)
 
 bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour, a large circle's expenses

@@ -1,12 +1,11 @@
 """What one chat message costs: the CPU time of both peers, and the time until it is shown.
 
-Each program runs two peers, which share a conversation and a private circle, each with more than a
-page of messages. Both have the chat open in a browser. The programs take turns, a message each.
+Two peers share a conversation and a private circle, each with more than a page of messages. Both
+have the chat open in a browser.
 """
 
 import statistics
 import time
-from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
@@ -41,11 +40,10 @@ class Cost(NamedTuple):
 
 
 class Pair:
-    """A writer and a reader that run one program, each with a browser."""
+    """A writer and a reader, each with a browser."""
 
-    def __init__(self, stack: ExitStack, playwright: Playwright, folder: Path, python: str) -> None:
-        folder.mkdir(parents=True)
-        self.peers = [_start(stack, folder / name, python) for name in ("writer", "reader")]
+    def __init__(self, stack: ExitStack, playwright: Playwright, folder: Path) -> None:
+        self.peers = [_start(stack, folder / name) for name in ("writer", "reader")]
         self._paths = _talk(*self.peers)
         self._pages = [_open_browser(playwright, peer, NOTE_TIMES) for peer in self.peers]
 
@@ -69,49 +67,30 @@ class Pair:
         return Cost(1000 * writer_s, 1000 * reader_s, latency_ms)
 
 
-def measure(folder: Path, programs: Mapping[str, str]) -> list[Row]:
-    """Return a row for each chat and program.
-
-    ``programs`` maps a label to a Python executable. The first is the baseline of the ratios.
-    """
+def measure(folder: Path) -> list[Row]:
+    """Return a row for each kind of chat."""
     with ExitStack() as stack, sync_playwright() as playwright:
-        pairs = {
-            label: Pair(stack, playwright, folder / str(number), python)
-            for number, (label, python) in enumerate(programs.items())
-        }
-        return [row for kind in (CONVERSATION, CIRCLE) for row in _compare(pairs, kind)]
+        pair = Pair(stack, playwright, folder)
+        return [
+            Row("one chat message", kind, _typical_cost(pair, kind))
+            for kind in (CONVERSATION, CIRCLE)
+        ]
 
 
-def _compare(pairs: Mapping[str, Pair], kind: str) -> list[Row]:
-    for pair in pairs.values():
-        pair.open(kind)
-    rounds = [
-        [pair.send(f"round {number} in a quiet moment") for pair in pairs.values()]
-        for number in range(WARM_UP + ROUNDS)
-    ]
-    costs = [_typical(pair_costs) for pair_costs in zip(*rounds[WARM_UP:], strict=True)]
-    return [
-        Row(f"one message in a {kind}", label, _figures(cost, costs[0]))
-        for label, cost in zip(pairs, costs, strict=True)
-    ]
-
-
-def _typical(costs: tuple[Cost, ...]) -> Cost:
+def _typical_cost(pair: Pair, kind: str) -> dict[str, float]:
     """Return the median latency, and the mean CPU times: the system counts those in ticks."""
-    writer, reader, latency = zip(*costs, strict=True)
-    return Cost(statistics.mean(writer), statistics.mean(reader), statistics.median(latency))
+    pair.open(kind)
+    costs = [pair.send(f"round {number} in a quiet moment") for number in range(WARM_UP + ROUNDS)]
+    writer, reader, latency = zip(*costs[WARM_UP:], strict=True)
+    return {
+        "writer_cpu_ms": statistics.mean(writer),
+        "reader_cpu_ms": statistics.mean(reader),
+        "latency_ms": statistics.median(latency),
+    }
 
 
-def _figures(cost: Cost, baseline: Cost) -> dict[str, float]:
-    figures: dict[str, float] = {}
-    for name, cost_ms, baseline_ms in zip(Cost._fields, cost, baseline, strict=True):
-        figures |= {f"{name}_ms": cost_ms, f"{name}_ratio": cost_ms / baseline_ms}
-    return figures
-
-
-def _start(stack: ExitStack, home: Path, python: str) -> LichenPeer:
+def _start(stack: ExitStack, home: Path) -> LichenPeer:
     peer = LichenPeer(home, hops=1, serving=(*WITH_WEB, "--no-pubs"))
-    peer.python = python
     stack.callback(peer.kill)
     return peer.start()
 

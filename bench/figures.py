@@ -1,6 +1,7 @@
 """Benchmark results: rows of figures, printed as a table or as JSON lines."""
 
 import json
+import math
 import platform
 import statistics
 import threading
@@ -120,6 +121,11 @@ def percentile(values: Sequence[float], share: float) -> float:
     """Return the smallest value that at least this share of all do not exceed."""
     ordered = sorted(values)
     return ordered[min(len(ordered) - 1, max(0, -(-int(share * 1000) * len(ordered) // 1000) - 1))]
+
+
+def ratio(figure: float, baseline: float) -> float:
+    """Return a figure divided by its baseline, or NaN if that was too small to be measured."""
+    return figure / baseline if baseline else math.nan
 
 
 def medians(runs: Sequence[dict[str, float]]) -> dict[str, float]:

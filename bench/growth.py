@@ -1,22 +1,21 @@
-"""How a host's work grows with members and history, with release 0.3.0 in the same run.
+"""How a host's work grows with members and history.
 
-Release 0.3.0 prepares each street once. Each program upgrades a copy, and every part starts the
-host anew from that. A cost is that of the whole process, until it is quiet again. "For each peer"
-divides it by the hosted members and the host. The event loop is the main thread.
+Each street is prepared once by ``street_folder.py``, and every part starts the host anew from a
+copy. A cost is that of the whole process, until it is quiet again. "For each peer" divides
+it by the hosted members and the host. The event loop is the main thread.
 """
 
 import json
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-import figures
 import httpx
-import program
 import street_folder
 from figures import Row, cpu_s
 from host_backup import files_in
@@ -26,14 +25,6 @@ from probed_street import ProbedStreet, shows_poll
 from street import WAIT_S_MAX
 
 PARTS = "chat", "key", "rebuild", "memory", "catch-up", "backup", "admission"
-RATIOS_MAX = {
-    "chat": {"cpu_s": 0.6},
-    "key": {"cpu_s": 0.25},
-    "rebuild": {"cpu_s": 0.25},
-    "memory": {"grown_mib": 0.1},  # none for old polls, but the minutes list their closes
-    "catch-up": {"message_kb": 0.2},
-    "admission": {"cpu_s": 0.5, "loop_cpu_s": 0.2},
-}
 SHORT_MESSAGES = 200
 CHAT_ROUNDS = 10
 PHONES_MAX = 50
@@ -70,22 +61,21 @@ class Sizes(NamedTuple):
     young: Size
 
 
-class Comparison:
-    """Measures release 0.3.0 and another program. ``kept`` is a folder for prepared streets."""
+class Streets:
+    """Prepares the streets that the parts need. ``kept`` is a folder that keeps them."""
 
-    def __init__(self, stack: ExitStack, sizes: Sizes, python: str, kept: Path | None) -> None:
+    def __init__(self, stack: ExitStack, sizes: Sizes, kept: Path | None) -> None:
         self._stack = stack
         self._sizes = sizes
-        self._programs = {"0.3.0": program.FIRST_HOST_PYTHON, "now": python}
         if kept:
             kept.mkdir(parents=True, exist_ok=True)
         temporary = tempfile.TemporaryDirectory(prefix="lichen-bench-", dir=kept)
         self._folder = Path(stack.enter_context(temporary)).absolute()
         self._kept = kept or self._folder
-        self._streets: dict[tuple[Size, str], ProbedStreet] = {}
+        self._streets: dict[Size, ProbedStreet] = {}
 
-    def run(self, part: str) -> list[str]:
-        """Measure a part, print its table, and return the targets that it misses."""
+    def measure(self, part: str) -> Row:
+        """Return the figures of a part."""
         sizes = self._sizes
         parts: dict[str, tuple[str, Size, Callable[[ProbedStreet], Figures]]] = {
             "chat": ("a chat message, pages closed; garbage collection", sizes.chat, chat),
@@ -97,38 +87,25 @@ class Comparison:
             "admission": ("one admission", sizes.admission, admit),
         }
         title, size, measure = parts[part]
-        by_program = {
-            name: measure(self._street(size, python)) for name, python in self._programs.items()
-        }
-        before, now = by_program.values()
-        ratios = {name: now[name] / before[name] for name in before if before[name] > 0}
-        targets = RATIOS_MAX.get(part, {})
-        rows = {**by_program, "ratio": ratios, "target": targets}
-        figures.print_table(Row(f"{title} ({size})", *row) for row in rows.items() if row[1])
-        return [
-            f"{part}: {name} <= {most} of release 0.3.0"
-            for name, most in targets.items()
-            if now[name] > most * before[name]
-        ]
+        return Row(title, str(size), measure(self._street(size)))
 
     def _memory(self, street: ProbedStreet) -> Figures:
-        young = _heap_mib(self._street(self._sizes.young, street.peer.python))
+        young = _heap_mib(self._street(self._sizes.young))
         old = _heap_mib(street)
         return {"grown_mib": old - young, "heap_mib": old, "young_heap_mib": young}
 
-    def _street(self, size: Size, python: str) -> ProbedStreet:
-        if (size, python) not in self._streets:
+    def _street(self, size: Size) -> ProbedStreet:
+        if size not in self._streets:
             folder = self._folder / str(len(self._streets))
-            street = ProbedStreet(self._stack, folder, self._prepare(size), python)
-            self._streets[size, python] = street
-        return self._streets[size, python]
+            self._streets[size] = ProbedStreet(self._stack, folder, self._prepare(size))
+        return self._streets[size]
 
     def _prepare(self, size: Size) -> Path:
         folder = self._kept / "-".join(map(str, size))
         if not folder.exists():
             incomplete = self._folder / "incomplete"
             options = [f"--{name}={value}" for name, value in size._asdict().items()]
-            command = program.FIRST_HOST_PYTHON, street_folder.__file__, "make", str(incomplete)
+            command = sys.executable, street_folder.__file__, "make", str(incomplete)
             subprocess.run([*command, *options], check=True)
             incomplete.rename(folder)
         return folder

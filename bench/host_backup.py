@@ -2,7 +2,7 @@
 
 python bench/host_backup.py [MEMBERS PHOTOS MESSAGES]
 
-Every member holds all photos and messages. It also runs with the Python of an earlier release.
+Every member holds all photos and messages.
 """
 
 import asyncio

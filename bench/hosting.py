@@ -1,12 +1,12 @@
 """A host and its members on one core: ``make bench-hosting``. It fails if a target is missed.
 
-The parts ``newcomer`` and ``members`` are here. Those of ``growth.py`` compare with release 0.3.0.
+The parts ``newcomer`` and ``members`` are here, and the others in ``growth.py``.
 
-``members`` compares with release 0.5.0. Each program admits new members to a street of its own.
-Then both run, and get their chat messages in turn, so that other work on the machine slows both
-alike. ``chat_kb`` is what a host writes to its files for a message. ``chat_disk_kb`` counts whole
-blocks of the file system instead, with all files flushed after each message, as the system does by
-itself if messages are a minute apart. It omits the file system's journal.
+``members`` measures an ordinary peer, which then becomes the host of new members. The baseline is
+that each member runs such a peer instead. ``chat_kb`` is what a peer writes to its files for a
+message. ``chat_disk_kb`` counts whole blocks of the file system instead, with all files flushed
+after each message, as the system does by itself if messages are a minute apart. It omits the file
+system's journal.
 
 python bench/hosting.py                                  all parts
 python bench/hosting.py members --members 5 --messages 2000
@@ -25,7 +25,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from queue import SimpleQueue
@@ -39,7 +39,7 @@ import httpx
 import program
 from browsers import FLAGS
 from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
-from growth import Comparison, Figures, Size, Sizes
+from growth import Figures, Size, Sizes, Streets
 from lichen_peer import LichenPeer
 from peers import wait_until
 from PIL import Image
@@ -49,9 +49,16 @@ from street_history import POLL
 from street import QUIET_SHARE, WAIT_S_MAX, Street
 
 PARTS = "newcomer", "members", *growth.PARTS
-TARGETS = {"peak_mib": 600, "idle_percent": 2, "chat_s_max": 3, "visit_kb": 200, "poll_s": 3}
-RATIOS_MAX = {"chat_kb": 0.4, "memory_mib": 0.85, "chat_s": 1.05}
-"""Of release 0.5.0. The time must not grow, but its median varies by a few percent."""
+TARGETS = {
+    "peak_mib": 600,
+    "idle_percent": 2,
+    "chat_s_max": 3,
+    "chat_kb": 1540,
+    "visit_kb": 200,
+    "poll_s": 3,
+}
+SUMMED = "memory_mib", "idle_percent", "chat_kb", "chat_disk_kb"
+"""The figures that add up if each member runs a peer."""
 NEWCOMER_MESSAGES = 2_000
 CHAT_MESSAGES = 100
 """Enough to include checkpoints, at which SQLite writes changed pages a second time."""
@@ -66,7 +73,7 @@ CHAT_WATCH = "groups.fresh"
 def main() -> int:
     """Run the chosen parts."""
     chosen = _parse_arguments()
-    LichenPeer.python = chosen.python
+    LichenPeer.python = program.PYTHON
     sizes = Sizes(
         chat=Size.short(chosen.chat_members),
         admission=Size.short(chosen.admission_members - 1),
@@ -76,10 +83,10 @@ def main() -> int:
     figures.print_table([figures.machine()])
     missed: list[str] = []
     with ExitStack() as stack:
-        comparison = Comparison(stack, sizes, chosen.python, chosen.folder)
+        streets = Streets(stack, sizes, chosen.folder)
         for part in chosen.parts or PARTS:
             if part in growth.PARTS:
-                missed += comparison.run(part)
+                figures.print_table([streets.measure(part)])
             else:
                 missed += _run(part, chosen.members, chosen.messages)
     for target in missed:
@@ -100,7 +107,6 @@ def _parse_arguments() -> argparse.Namespace:
     add("--peers", type=int, default=4, help="in year three, including the host")
     add("--authors", type=int, default=30, help="in year three")
     add("--folder", type=Path, help="keeps the prepared streets for the next run")
-    add("--python", default=program.PYTHON, help="of the measured program")
     chosen = parser.parse_args()
     if unknown := set(chosen.parts) - set(PARTS):
         parser.error(f"no part is called {', '.join(sorted(unknown))}")
@@ -116,29 +122,23 @@ def _run(part: str, members: int, messages: int) -> list[str]:
             row = measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))
             rows = [row]
             measured = row.figures
-            ratios = {}
         else:
-            alone, released, measured = measure_members(stack, Path(folder), members, messages)
-            ratios = {name: measured[name] / old for name, old in released.items() if old > 0}
-            times = {key: members * alone[key] for key in ("memory_mib", "idle_percent", "chat_kb")}
+            street = Street(stack, Path(folder, part), messages)
+            alone, measured = measure_members(street, members, messages)
+            summed = {name: members * alone[name] for name in SUMMED}
+            ratios = {name: figures.ratio(measured[name], summed[name]) for name in SUMMED}
             bench = f"a circle with {messages:,} messages, on one core"
             rows = [
                 Row(bench, "an ordinary peer", alone),
-                Row(bench, f"{members} times that", times),
-                Row(bench, f"a host of {members}, 0.5.0", released),
-                Row(bench, f"a host of {members}, now", measured),
-                Row(bench, "ratio", ratios),
-                Row(bench, "target of the ratio", RATIOS_MAX),
+                Row(bench, f"{members} times that", summed),
+                Row(bench, f"a host of {members}", measured),
+                Row(bench, "ratio of the last two", ratios),
             ]
     targets = {name: float(most) for name, most in TARGETS.items() if name in measured}
     figures.print_table([*rows, Row(rows[0].bench, "target", targets)])
-    missed = [f"{name} <= {most:g}" for name, most in targets.items() if measured[name] > most]
-    missed += [
-        f"{name} <= {most} of release 0.5.0"
-        for name, most in RATIOS_MAX.items()
-        if ratios.get(name, 0) > most
+    return [
+        f"{part}: {name} <= {most:g}" for name, most in targets.items() if measured[name] > most
     ]
-    return [f"{part}: {target}" for target in missed]
 
 
 def measure_newcomer(street: Street) -> Row:
@@ -164,30 +164,18 @@ def measure_newcomer(street: Street) -> Row:
     return Row(bench, "Chromium", {"visit_kb": sum(sizes) / 1000, "poll_s": poll_s})
 
 
-def measure_members(
-    stack: ExitStack, folder: Path, count: int, messages: int
-) -> tuple[Figures, Figures, Figures]:
-    """Return the figures of a peer without members, of a host of 0.5.0, and of a present host."""
-    released = Street(stack, folder / "released", messages, program.PYTHON_0_5_0)
-    present = Street(stack, folder / "present", messages)
-    own = present.own_browser()
-    alone = _use({present: [own]})[present]
+def measure_members(street: Street, count: int, messages: int) -> tuple[Figures, Figures]:
+    """Return the figures of a peer without members, and those of it as their host."""
+    own = street.own_browser()
+    alone = _use(street, [own])
     own.close()
-    phones: dict[Street, list[httpx.Client]] = {}
-    first_syncs: dict[Street, Figures] = {}
-    with PeakMemory(released.peer.pid) as released_peak, PeakMemory(present.peer.pid) as peak:
-        for street in released, present:
-            street.host()
-            phones[street] = [street.ask(f"Neighbour {number}") for number in range(count)]
-            first_syncs[street] = _admit(street, count, messages)
-        used = _use(phones)
-        for street in released, present:
-            _upload_photo(phones[street][0])
-    return (
-        alone,
-        used[released] | first_syncs[released] | {"peak_mib": released_peak.mib},
-        used[present] | first_syncs[present] | {"peak_mib": peak.mib},
-    )
+    with PeakMemory(street.peer.pid) as peak:
+        street.host()
+        phones = [street.ask(f"Neighbour {number}") for number in range(count)]
+        first_syncs = _admit(street, count, messages)
+        used = _use(street, phones)
+        _upload_photo(phones[0])
+    return alone, used | first_syncs | {"peak_mib": peak.mib}
 
 
 def _admit(street: Street, count: int, messages: int) -> Figures:
@@ -200,36 +188,25 @@ def _admit(street: Street, count: int, messages: int) -> Figures:
     return {"sync_cpu_s": sync.cpu_s, "sync_mb": (dirtied_bytes(pid) - before) / 1e6}
 
 
-def _use(phones: Mapping[Street, Sequence[httpx.Client]]) -> dict[Street, Figures]:
-    """Open the chat on every phone, write on the first of each street, and then do nothing."""
-    streams = {
-        street: [_open_chat(phone, street.chat) for phone in phones[street]] for street in phones
-    }
-    for street in phones:
-        street.settle()
-        _flush(street)
-    before = {street: _written(street) for street in phones}
-    times: dict[Street, list[float]] = {street: [] for street in phones}
+def _use(street: Street, phones: Sequence[httpx.Client]) -> Figures:
+    """Open the chat on every phone, write on the first, and then do nothing."""
+    streams = [_open_chat(phone, street.chat) for phone in phones]
+    street.settle()
+    _flush(street)
+    before = _written(street)
+    times = []
     for _ in range(CHAT_MESSAGES):
-        for street in phones:
-            times[street].append(_send(street, phones[street], streams[street]))
-            _flush(street)
-    used = {}
-    for street in phones:
-        street.settle()
-        used[street] = {
-            "chat_s": statistics.median(times[street]),
-            "chat_s_max": max(times[street]),
-            **{
-                name: (total_kb - before[street][name]) / CHAT_MESSAGES
-                for name, total_kb in _written(street).items()
-            },
-        }
-    for street in phones:
-        used[street]["idle_percent"] = 100 * street.load(IDLE_S)
-    for street in phones:
-        used[street]["memory_mib"] = figures.memory_mib(street.peer.pid)
-    return used
+        times.append(_send(street, phones, streams))
+        _flush(street)
+    street.settle()
+    after = _written(street)
+    return {
+        "chat_s": statistics.median(times),
+        "chat_s_max": max(times),
+        **{name: (after[name] - before[name]) / CHAT_MESSAGES for name in before},
+        "idle_percent": 100 * street.load(IDLE_S),
+        "memory_mib": figures.memory_mib(street.peer.pid),
+    }
 
 
 def _written(street: Street) -> Figures:

@@ -120,9 +120,7 @@ def measure(name: str, folder: Path, smaller: int, larger: int) -> tuple[list[Ro
 
 
 @contextmanager
-def synced(
-    name: str, folder: Path, size: int, python: str = sys.executable
-) -> Iterator[tuple[LichenPeer, dict[str, float]]]:
+def synced(name: str, folder: Path, size: int) -> Iterator[tuple[LichenPeer, dict[str, float]]]:
     """Yield a running newcomer after its sync, and the figures of that sync."""
     kind, within = SETUPS[name]
     home, clock = prepare_sender(kind, folder / str(size), size)
@@ -133,7 +131,6 @@ def synced(
     (here / "secret").write_text(encode_secret_file(community.NEWCOMER))
     sender = make_peer(kind, home)
     newcomer = LichenPeer(here, within=within, serving=WITH_WEB)
-    newcomer.python = python
     try:
         sender.start()
         if within:

@@ -1,4 +1,7 @@
-"""What a small computer notices, with release 0.2.0 in the same run: ``make bench-light``.
+"""What a small computer notices: ``make bench-light``.
+
+Writes are compared with the size of the messages themselves, and commands with a Python that starts
+and does nothing.
 
 python bench/light.py                       every part; sync uses a million messages
 python bench/light.py wear commands chat    the short parts
@@ -12,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -29,9 +32,9 @@ from lichen_peer import LichenPeer
 
 from lichen.store.schema import delete_database
 
-PROGRAMS = {"0.2.0": program.RELEASED_PYTHON, "now": program.PYTHON}
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-pubs", "--no-web")
-COMMANDS = (("status",), ("post", "Hello"))
+BARE_PYTHON = "python -c pass"
+COMMANDS = ("lichen status", "lichen post Hello")
 COMMAND_RUNS = 15
 STARTS = 5
 OWN_PRIVATE_PARTS = 50
@@ -41,12 +44,12 @@ OWN_PRIVATE_PARTS = 50
 def main() -> int:
     """Run the chosen parts."""
     parts: dict[str, Callable[[Path], list[Row]]] = {
-        "wear": measure_wear,
+        "wear": wear.measure,
         "commands": measure_commands,
-        "chat": lambda folder: chat_cost.measure(folder, PROGRAMS),
+        "chat": chat_cost.measure,
         "sync": lambda folder: measure_sync(chosen.folder or folder, chosen.messages),
     }
-    parser = argparse.ArgumentParser(description="Compare writes and CPU time with a release.")
+    parser = argparse.ArgumentParser(description="Measure writes and CPU time.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(parts))
     parser.add_argument("--messages", type=int, default=1_000_000, help="in the first sync")
     parser.add_argument("--folder", type=Path, help="keeps the sender, which takes long to fill")
@@ -62,43 +65,40 @@ def main() -> int:
     return 0
 
 
-def measure_wear(folder: Path) -> list[Row]:
-    """Return the bytes written for single messages."""
-    by_program = {name: wear.measure(folder / name, python) for name, python in PROGRAMS.items()}
-    return _compared("written for one received message", by_program)
-
-
 def measure_commands(folder: Path) -> list[Row]:
-    """Return the CPU time of commands beside a running peer. The programs take turns."""
-    peers = {name: LichenPeer(folder / name, serving=WITHOUT_WEB) for name in PROGRAMS}
+    """Return the CPU time of commands beside a running peer, and of bare Python, in turns."""
+    peer = LichenPeer(folder / "home", serving=WITHOUT_WEB)
+    arguments = {BARE_PYTHON: ["-c", "pass"]}
+    arguments |= {line: ["-m", *line.split(), "--home", str(peer.home)] for line in COMMANDS}
     with ExitStack() as stack:
-        for name, peer in peers.items():
-            peer.python = PROGRAMS[name]
-            stack.callback(peer.start().kill)
-        runs = [{name: _time_commands(peers[name]) for name in peers} for _ in range(COMMAND_RUNS)]
-    by_program = {name: medians([run[name] for run in runs]) for name in peers}
-    return _compared("a command beside a running peer", by_program)
+        stack.callback(peer.start().kill)
+        runs = [{line: _cpu_ms(arguments[line]) for line in arguments} for _ in range(COMMAND_RUNS)]
+    cpu_ms = medians(runs)
+    bench = "a command beside a running peer"
+    return [
+        Row(bench, line, {"cpu_ms": used_ms, "ratio": used_ms / cpu_ms[BARE_PYTHON]})
+        for line, used_ms in cpu_ms.items()
+    ]
 
 
 def measure_sync(folder: Path, messages: int) -> list[Row]:
     """Return the figures of a first sync, and of starts with the log that it has brought."""
-    syncs = {}
-    starts = {}
-    for name, python in PROGRAMS.items():
-        with large.synced("lichen", folder, messages, python) as (peer, syncs[name]):
-            starts[name] = _time_starts(peer, messages // OWN_PRIVATE_PARTS)
-    return _compared("first sync", syncs) + _compared("start, by the state of private.db", starts)
+    with large.synced("lichen", folder, messages) as (peer, sync):
+        messages_gb = sum(map(len, peer.source("createLogStream", {"keys": False}))) / 1e9
+        sync |= {"messages_gb": messages_gb, "written_ratio": sync["written_gb"] / messages_gb}
+        starts = _time_starts(peer, messages // OWN_PRIVATE_PARTS)
+    return [
+        Row("first sync", "lichen", sync),
+        Row("start, by the state of private.db", "lichen", starts),
+    ]
 
 
-def _time_commands(peer: LichenPeer) -> dict[str, float]:
-    timings = {}
-    for arguments in COMMANDS:
-        before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-        command = [peer.python, "-m", "lichen", *arguments, "--home", str(peer.home)]
-        subprocess.run(command, check=True, capture_output=True, stdin=subprocess.DEVNULL)
-        used_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s
-        timings[f"{arguments[0]}_cpu_ms"] = used_s * 1000
-    return timings
+def _cpu_ms(arguments: list[str]) -> float:
+    """Return the CPU time of the measured program's Python with these arguments."""
+    before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    command = [program.PYTHON, *arguments]
+    subprocess.run(command, check=True, capture_output=True, stdin=subprocess.DEVNULL)
+    return 1000 * (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s)
 
 
 def _time_starts(peer: LichenPeer, own_messages: int) -> dict[str, float]:
@@ -125,15 +125,6 @@ def _time_start(peer: LichenPeer) -> float:
     took_s = time.monotonic() - began
     peer.stop()
     return took_s
-
-
-def _compared(bench: str, by_program: Mapping[str, dict[str, float]]) -> list[Row]:
-    before, now = by_program.values()
-    ratios = {figure: now[figure] / before[figure] for figure in before if before[figure]}
-    return [
-        Row(bench, name, row_figures)
-        for name, row_figures in {**by_program, "ratio": ratios}.items()
-    ]
 
 
 if __name__ == "__main__":

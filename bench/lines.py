@@ -1,4 +1,4 @@
-"""Measure transfers on a slow and a far line, beside release 0.4.0 and ssb-server. Needs root.
+"""Measure transfers on a slow and a far line, beside ssb-server. Needs root.
 
 python bench/lines.py                         all cases, as tables
 python bench/lines.py photos-far --runs 3     the medians of one case
@@ -35,12 +35,11 @@ import orjson
 from lichen_peer import LichenPeer
 from networks import namespace, within
 from peers import JsPeer, Peer, wait_until
-from program import PYTHON, PYTHON_0_4_0
+from program import PYTHON
 from shaped_line import FAR, SLOW, Shape, line_to
 from working import Work, lichen_environment
 
-PYTHONS = {"lichen": PYTHON, "0.4.0": PYTHON_0_4_0}
-SUBJECTS = (*PYTHONS, "ssb-server")
+SUBJECTS = ("lichen", "ssb-server")
 TRANSFER_S_MAX = 280
 SETTLE_S = 1.5
 """The pause before dialling, in which the JavaScript peers read their follow graph."""
@@ -68,10 +67,9 @@ class Run:
     def _start(self, name: str) -> Peer:
         peer: Peer
         home = self.folder / name
-        if self.subject in PYTHONS:
+        if self.subject == "lichen":
             serving = ("--host", "127.0.0.1", "--no-lan", "--no-pubs", "--no-web")
             peer = LichenPeer(home, hops=1, within=self.within, serving=serving)
-            peer.python = PYTHONS[self.subject]
         else:
             peer = JsPeer("legacy", home, hops=1, within=self.within, **gitssb.server_settings())
         self._stack.callback(peer.kill)
@@ -177,7 +175,7 @@ def clone(run: Run) -> None:
     receiver = run.add_receiver()
     work = _work_of(sender, run).init("master")
     work.commit("Add data", {"data": random.Random(1).randbytes(REPOSITORY_BYTES)})
-    create = "lichen git create" if run.subject in PYTHONS else "git ssb create-id --name bench"
+    create = "lichen git create" if run.subject == "lichen" else "git ssb create-id --name bench"
     url = work.run(*run.within, *create.split()).stdout.decode().strip()
     work.run(*run.within, "git", "push", url, "master")
     pushed = {sender.feed: sender.received(sender.feed)}
@@ -191,7 +189,7 @@ def clone(run: Run) -> None:
 
 def _work_of(peer: Peer, run: Run) -> Work:
     if isinstance(peer, LichenPeer):
-        environment = lichen_environment(peer.home, peer.python) | {"LICHEN_GIT_WAIT": ""}
+        environment = lichen_environment(peer.home, PYTHON) | {"LICHEN_GIT_WAIT": ""}
     else:
         environment = gitssb.gitssb_environment(peer)
     return Work(run.folder / f"{peer.home.name}-work", environment)

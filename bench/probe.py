@@ -3,7 +3,7 @@
 python probe.py SOCKET start --home ...
 
 Members have no local API, and garbage collection cannot be timed from outside. A request is the
-name of a method of ``Probe``. This runs in release 0.3.0 and in the working tree.
+name of a method of ``Probe``.
 """
 
 import gc

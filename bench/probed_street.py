@@ -1,4 +1,4 @@
-"""A copy of a prepared street, which one program hosts under ``probe.py``."""
+"""A copy of a prepared street, which is hosted under ``probe.py``."""
 
 import shutil
 import time
@@ -61,13 +61,12 @@ class ProbedPeer(LichenPeer):
 
 
 class ProbedStreet(Site):
-    """Lets a program upgrade the folder and make a poster. Each ``running`` begins from there."""
+    """Turns hosting on and makes a poster. Each ``running`` begins from there."""
 
     peer: ProbedPeer
 
-    def __init__(self, stack: ExitStack, folder: Path, prepared: Path, python: str) -> None:
+    def __init__(self, stack: ExitStack, folder: Path, prepared: Path) -> None:
         peer = ProbedPeer(folder / "host", hops=1, within=ONE_CORE, serving=SERVING)
-        peer.python = python
         super().__init__(stack, folder, peer)
         self.hosted = len([*prepared.glob("hosting/members/*")])
         self.peers = self.hosted + 1
@@ -78,14 +77,14 @@ class ProbedStreet(Site):
         self.host()
         self.finish()
         peer.stop()
-        self._upgraded = peer.home.rename(folder / "upgraded")
+        self._with_poster = peer.home.rename(folder / "with-poster")
 
     @contextmanager
     def running(self, *python_options: str) -> Iterator[None]:
         """Run the host in a new copy, once it has finished its start."""
         self.peers = self.hosted + 1
         self.peer.python_options = python_options
-        street_folder.copy(self._upgraded, self.peer.home)
+        street_folder.copy(self._with_poster, self.peer.home)
         try:
             self.peer.start()
             self.finish()

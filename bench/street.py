@@ -156,10 +156,8 @@ class Site:
 class Street(Site):
     """A new circle, in which the steward has filled the chat and asked for a date."""
 
-    def __init__(self, stack: ExitStack, folder: Path, messages: int, python: str = "") -> None:
-        """``python`` runs the host, by default as it runs every ``LichenPeer``."""
+    def __init__(self, stack: ExitStack, folder: Path, messages: int) -> None:
         peer = LichenPeer(folder / "host", hops=1, within=ONE_CORE, serving=SERVING)
-        peer.python = python or peer.python
         super().__init__(stack, folder, peer)
         peer.start().publish({"type": "about", "about": peer.feed, "name": "Ana"})
         peer.call("circles.create", {"name": CIRCLE, "private": True})

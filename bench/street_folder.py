@@ -2,8 +2,6 @@
 
 python bench/street_folder.py make FOLDER --hosted 3 --people 30 --messages 5000
 python bench/street_folder.py copy FOLDER TARGET
-
-Made with the Python of release 0.3.0, the folder opens in that release and in every later one.
 """
 
 import argparse
@@ -14,12 +12,10 @@ import shutil
 import time
 from base64 import b64encode
 from collections.abc import Sequence
-from contextlib import closing
 from itertools import groupby
 from pathlib import Path
 from unittest.mock import patch
 
-import apsw
 from host_backup import PHOTO_BYTES
 from PIL import Image
 from street_history import DAY_MS, History, name_of
@@ -36,7 +32,7 @@ from lichen.feed.message import Message, RawMessage
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.home import Home, Hosted, Settings, make_private_directory, write_secret
 from lichen.node.runtime.service import Service
-from lichen.store import origin
+from lichen.store.origin import forget_origin
 
 WEEK_MS = 7 * DAY_MS
 PHOTO_PIXELS = 1600, 1200
@@ -72,9 +68,7 @@ def copy(folder: Path, target: Path) -> None:
 
     shutil.copytree(folder, target, copy_function=copy_file)
     for peer_folder in (target, *records.member_folders(target)):
-        # Opening it as a store would upgrade it.
-        with closing(apsw.Connection(str(peer_folder / "local.db"))) as db:
-            db.execute("DELETE FROM settings WHERE name = ?", (origin.SETTING,))
+        forget_origin(peer_folder / "local.db")
 
 
 async def make(folder: Path, hosted: int, people: int, messages: int) -> None:

@@ -1,8 +1,7 @@
 """The signed messages of a model street, from its founding until now, made without any peer.
 
 Each day has 40 chat messages, three of them photos, and 20 reactions. Each week has a poll, which
-is closed a week later, and a rota. At the end one poll is open. The contents are those that
-release 0.3.0 writes for people who join by a poster.
+is closed a week later, and a rota. At the end one poll is open. Everybody has joined by a poster.
 """
 
 import os

@@ -1,8 +1,4 @@
-"""A host's memory while its members upload large files at once.
-
-python bench/uploads.py                  this program
-python bench/uploads.py PYTHON PYTHON    the programs of these interpreters, one after the other
-"""
+"""A host's memory while its members upload large files at once: ``python bench/uploads.py``."""
 
 import io
 import sys
@@ -31,21 +27,20 @@ MESSAGES = 50
 
 
 def main() -> None:
-    """Measure each program with photos, and with files that are refused as too large."""
+    """Measure with photos, and with files that are refused as too large."""
     photo = io.BytesIO()
     Image.effect_noise((1600, 1200), 20).convert("RGB").save(photo, "JPEG")
     rows = []
-    for python in sys.argv[1:] or [program.PYTHON]:
-        LichenPeer.python = python
-        with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
-            street = Street(stack, Path(folder, "street"), MESSAGES)
-            street.host()
-            phones = [street.ask(f"Neighbour {number}") for number in range(MEMBERS)]
-            street.admit(MEMBERS)
-            street.wait_for_logs(MEMBERS, MESSAGES)
-            for kind, start in ("photos", photo.getvalue()), ("refused files", b""):
-                measured = _measure(street, phones, start.ljust(FILE_BYTES, b"\0"))
-                rows.append(Row(f"{UPLOADS} uploads at once", f"{kind}, {python}", measured))
+    LichenPeer.python = program.PYTHON
+    with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
+        street = Street(stack, Path(folder, "street"), MESSAGES)
+        street.host()
+        phones = [street.ask(f"Neighbour {number}") for number in range(MEMBERS)]
+        street.admit(MEMBERS)
+        street.wait_for_logs(MEMBERS, MESSAGES)
+        for kind, start in ("photos", photo.getvalue()), ("refused files", b""):
+            measured = _measure(street, phones, start.ljust(FILE_BYTES, b"\0"))
+            rows.append(Row(f"{UPLOADS} uploads at once", kind, measured))
     figures.print_table([figures.machine()])
     figures.print_table(rows)
 

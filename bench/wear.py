@@ -2,7 +2,8 @@
 
 Both peers have the log of a small community and share a private circle. The messages arrive a
 minute apart by the receiver's clock, so its periodic work counts too. So does a checkpoint of the
-write-ahead logs if one is due, and a page at the end, which has everything indexed.
+write-ahead logs if one is due, and a page at the end, which has everything indexed. The
+baseline is the size of the message itself.
 """
 
 import os
@@ -16,7 +17,7 @@ import community
 import psutil
 import stepped_clock
 from chat_cost import found_circle
-from figures import written_bytes
+from figures import Row, written_bytes
 from lichen_peer import LichenPeer
 from pages import FOLD_S_MAX, WITH_WEB
 from peers import wait_until
@@ -47,14 +48,13 @@ class SteppedPeer(LichenPeer):
             os.kill(self.pid, signal.SIGUSR1)
 
 
-def measure(folder: Path, python: str) -> dict[str, float]:
-    """Return the kilobytes for a post, and for a message in the circle's chat."""
+def measure(folder: Path) -> list[Row]:
+    """Return the rows of a post, and of a message in the circle's chat."""
     corpus = community.write_community(LOG_MESSAGES, folder / "corpus")
     sender = LichenPeer(folder / "sender", serving=(*WITH_WEB, "--no-pubs"))
     receiver = SteppedPeer(folder / "receiver", serving=sender.serving)
     with ExitStack() as stack:
         for peer in (sender, receiver):
-            peer.python = python
             stack.callback(peer.kill)
             peer.start().load(corpus)
             peer.wait_until_ready(FOLD_S_MAX)
@@ -62,13 +62,16 @@ def measure(folder: Path, python: str) -> dict[str, float]:
         receiver.follow(sender.feed)
         receiver.connect(sender.address)
         group, _root = found_circle(sender, receiver)
-        return {
-            "post_kb": _receive(sender, receiver, {}),
-            "circle_chat_kb": _receive(sender, receiver, {"recps": [group]}),
-        }
+        bench = "written for one received message"
+        return [
+            Row(bench, "a post", _receive(sender, receiver, {})),
+            Row(bench, "in a circle's chat", _receive(sender, receiver, {"recps": [group]})),
+        ]
 
 
-def _receive(sender: LichenPeer, receiver: SteppedPeer, more: Mapping[str, object]) -> float:
+def _receive(
+    sender: LichenPeer, receiver: SteppedPeer, more: Mapping[str, object]
+) -> dict[str, float]:
     rng = CorpusRng(community.SEED)
     _search(receiver)
     receiver.pass_time(2 * APART_S)
@@ -80,7 +83,10 @@ def _receive(sender: LichenPeer, receiver: SteppedPeer, more: Mapping[str, objec
         receiver.wait_for({sender.feed: sequence})
         receiver.pass_time(APART_S)
     _search(receiver)
-    return (written_bytes(receiver.pid) - before) / ROUNDS / 1000
+    written_kb = (written_bytes(receiver.pid) - before) / ROUNDS / 1000
+    texts = [text for _key, text in sender.messages(sender.feed)[-ROUNDS:]]
+    message_kb = sum(len(text.encode()) for text in texts) / ROUNDS / 1000
+    return {"written_kb": written_kb, "message_kb": message_kb, "ratio": written_kb / message_kb}
 
 
 def _search(peer: LichenPeer) -> None:
