@@ -276,7 +276,7 @@ bench-backup: setup ## measure encrypted backups beside plain ones, and the size
 	$(BIN)/python bench/host_backup.py
 
 bench-failures: setup ## the board of seven failures with 1,000 peers, into build/failures
-	$(BIN)/lichen lab failures --out build/failures
+	$(BIN)/lichen lab failures --out build/failures $(if $(filter 1,$(LICHEN_BENCH_SMALL)),--small --seeds 1)
 
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
 	$(BIN)/python bench/git.py
@@ -320,6 +320,12 @@ bench-rooms: setup js ## measure rooms, pubs and invites, ssb-room and ssb-serve
 
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py
+
+bench-small: export LICHEN_BENCH_SMALL := 1
+bench-small: setup $(INSTALLED)/ready ## run every benchmark at its smallest size, to see that it works; needs root
+	$(MAKE) --jobs 1 --keep-going bench $(filter-out $@,$(shell grep -oE '^bench-[a-z]+' Makefile))
+	$(BIN)/python bench/batches.py
+	$(BIN)/python bench/uploads.py
 
 bench-together: setup ## measure circles: a pledge among 1,000 people, bytes per member, the page of a question
 	$(BIN)/python bench/together.py $(PARTS)

@@ -12,12 +12,14 @@ import tempfile
 from pathlib import Path
 
 from figures import Row, machine, medians, print_json, print_table
+from scale import IS_SMALL, sized
 from twins import processes, simulated
 from twins.records import Record
 from twins.scenario import Phase, measure
 
+BENCH = "twelve processes and the lab"
 TOLERANCE = 0.15
-SEEDS = range(1, 16)
+SEEDS = sized(range(1, 16), range(1, 2))
 """The p99 after a cut depends on the path of a few posts, and differs much between seeds."""
 
 Figures = dict[str, dict[str, float]]
@@ -41,13 +43,13 @@ def compare(real: Figures, lab: Figures) -> list[Row]:
             comparison = {"real": figure, "lab": lab[phase][name], "apart_%": round(100 * apart, 1)}
             verdict = "pass" if apart <= TOLERANCE else "FAIL"
             note = f"target: apart_% <= {100 * TOLERANCE:g} {verdict}"
-            rows.append(Row("twelve processes and the lab", f"{phase}: {name}", comparison, note))
+            rows.append(Row(BENCH, f"{phase}: {name}", comparison, "" if IS_SMALL else note))
     return rows
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, default=3, help="runs of the processes (default: 3)")
+    parser.add_argument("--runs", type=int, default=sized(3, 1), help="runs of the processes")
     parser.add_argument("--json", action="store_true", help="print lines of JSON")
     options = parser.parse_args()
     if options.runs < 1:

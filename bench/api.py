@@ -29,20 +29,21 @@ from accounts import Account
 from api_client import SILENCE_S_MAX, Counter
 from figures import PeakMemory, Row, cpu_s, machine, medians, memory_mib, percentile, print_table
 from peers import wait_until
+from scale import IS_SMALL, sized
 
 import install
 from lichen.api.ssb_server.streams.links import links_of
 from lichen.feed.identity import encode_secret_file, generate_identity
 
 PARTS = ("streams", "publish", "import")
-MESSAGES = 100_000
-RUNS = 3
-SUBJECTS = 100
+MESSAGES = sized(100_000, 300)
+RUNS = sized(3, 1)
+SUBJECTS = sized(100, 2)
 """Feeds and targets of links that are asked for: those with the most messages."""
-FIRST_CALLS = 300
-CLIENTS = 100
-CLIENT_ITEMS = 2_000
-STALL_S = 5
+FIRST_CALLS = sized(300, 2)
+CLIENTS = sized(100, 4)
+CLIENT_ITEMS = sized(2_000, 100)
+STALL_S = sized(5, 1)
 RATIO_MIN = 2
 FIRST_MS_MAX = 10
 GAP_S_MAX = 2
@@ -171,7 +172,7 @@ def _rates(ours: Server, baseline: Server, label: str, calls: list[Options]) -> 
 
 
 def _target(text: str, *, is_met: bool) -> str:
-    return f"target: {text}" if is_met else f"target: {text} {MISSED}"
+    return f"target: {text}" if is_met or IS_SMALL else f"target: {text} {MISSED}"
 
 
 def _at_most(figures: dict[str, float], name: str, most: float) -> str:

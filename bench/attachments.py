@@ -28,17 +28,18 @@ from pages import WITH_WEB
 from peers import Peer, wait_until
 from PIL import Image
 from playwright.sync_api import FilePayload, Page, sync_playwright
+from scale import sized
 from sync import make_peer
 
 import install
 
-ROUNDS = 20
-WARM_UP = 2
+ROUNDS = sized(20, 1)
+WARM_UP = sized(2, 0)
 SEEN_MS_MAX = 20_000
 PHOTO_PIXELS = (4000, 3000)
-BLOBS = 25
+BLOBS = sized(25, 2)
 BLOB_BYTES = 4_000_000
-RUNS = 3
+RUNS = sized(3, 1)
 FETCHED_S_MAX = 300
 POLL_S = 0.01
 PAIRS = ("legacy", "lichen")

@@ -15,7 +15,8 @@ from shutil import rmtree
 
 import corpora
 import orjson
-from figures import Row, medians, print_table
+from figures import Row, medians, print_table, ratio
+from scale import sized
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import Message
@@ -25,8 +26,8 @@ from lichen.store.maintenance.backup import Backup
 from lichen.store.maintenance.encrypted import EncryptedBackup
 from lichen.store.schema import open_for_writing
 
-MESSAGES = (25_000, 100_000)
-RUNS = 7
+MESSAGES = sized((25_000, 100_000), (300,))
+RUNS = sized(7, 1)
 RATIO_MAX = 1.5
 KINDS = ("plain", "encrypted")
 
@@ -42,7 +43,7 @@ def measure(folder: Path, messages: int) -> list[Row]:
             for _ in range(RUNS)
         ]
     plain, encrypted = (medians([run[kind] for run in runs]) for kind in KINDS)
-    ratios = {name: encrypted[name] / plain[name] for name in plain}
+    ratios = {name: ratio(encrypted[name], plain[name]) for name in plain}
     bench = f"backup of {messages:,} messages, {(home / 'log.db').stat().st_size >> 20} MiB"
     return [
         Row(bench, "plain", plain),

@@ -15,6 +15,7 @@ import time
 from pathlib import Path
 
 import msgspec
+from scale import sized
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
@@ -74,7 +75,7 @@ def measure_audit(store: Store) -> dict[str, float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("--messages", type=int, default=20_000)
+    parser.add_argument("--messages", type=int, default=sized(20_000, 600))
     parser.add_argument("--authors", type=int, default=50)
     parser.add_argument("--batch", type=int, default=500)
     parser.add_argument("--threads", type=int, default=None, help="signature threads")

@@ -34,6 +34,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 from figures import Row, machine, medians, print_table
 from ingest import run
+from scale import sized
 
 import install
 from lichen.apps import all_apps
@@ -50,9 +51,9 @@ from lichen.node.runtime.service import Service
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.private import PRIVATE_FILE, PrivateView
 
-BOXES = 100_000
+BOXES = sized(100_000, 200)
 ENVELOPES_SHARE = 20
-RUNS = 3
+RUNS = sized(3, 1)
 AUTHORS = 100
 CHUNK = 500
 

@@ -5,10 +5,11 @@ times are of the browsers' clocks, which are the machine's. Also the largest con
 pages, and what twenty open pages on which nothing happens cost the peer.
 """
 
-import shutil
 import statistics
+import sys
 import time
 from contextlib import ExitStack
+from importlib import import_module
 from pathlib import Path
 from urllib.parse import urlencode, urlsplit
 
@@ -16,18 +17,19 @@ from figures import Row, cpu_s, memory_mib, percentile
 from lichen_peer import LichenPeer
 from pages import WITH_WEB, Fixture
 from peers import wait_until
-from playwright.sync_api import Page, Playwright, sync_playwright
+from playwright.sync_api import Browser, Page, Playwright, sync_playwright
+from scale import sized
 from visitor import Visitor
 
-ROUNDS = 17
-WARM_UP = 2
-PAINTS = 7
+ROUNDS = sized(15, 1)
+WARM_UP = sized(2, 0)
+PAINTS = sized(7, 1)
 PAUSES_MS = (310, 520, 430, 610, 370)
 """From page load to the press, so that the stream of live updates is open."""
 SEEN_MS_MAX = 20_000
-OPEN_PAGES = 20
-SETTLE_S = 3.0
-IDLE_S = 10.0
+OPEN_PAGES = sized(20, 2)
+SETTLE_S = sized(3.0, 0.5)
+IDLE_S = sized(10.0, 0.5)
 HOME_WATCHES = ("web.state", "social.fresh?after=0", "social.near", "web.sync")
 FLAGS = (
     "--no-sandbox",
@@ -99,7 +101,7 @@ def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
         with sync_playwright() as playwright:
             writing = _open_browser(playwright, writer, NOTE_SUBMIT)
             reading = _open_browser(playwright, reader, NOTE_SEEN)
-            measured = [_time_round(writing, reading, number) for number in range(ROUNDS)]
+            measured = [_time_round(writing, reading, number) for number in range(WARM_UP + ROUNDS)]
     finally:
         writer.kill()
     counted = measured[WARM_UP:]
@@ -113,12 +115,18 @@ def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
     return [Row(bench, "lichen -> lichen", figures, "target: median_ms <= 100")]
 
 
+def launch_chromium(playwright: Playwright, *flags: str) -> Browser:
+    """Start the browser that the tests use, and that ``make chromium`` has found."""
+    sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "browser"))
+    program = import_module("chromium").find_browser()
+    if program is None:
+        raise SystemExit("No browser was found. `make chromium` says how to get one.")
+    return playwright.chromium.launch(executable_path=program, args=[*FLAGS, *flags])
+
+
 def _open_browser(playwright: Playwright, peer: LichenPeer, script: str) -> Page:
     """Open a signed-in browser that runs a script in each of its pages."""
-    program = shutil.which("chromium")
-    if program is None:
-        raise SystemExit("Two browsers are needed. Install Chromium: apt-get install chromium")
-    browser = playwright.chromium.launch(executable_path=program, args=list(FLAGS))
+    browser = launch_chromium(playwright)
     page = browser.new_page()
     page.add_init_script(script)
     page.goto(peer.open_web())

@@ -14,16 +14,17 @@ from lichen_peer import LichenPeer
 from pages import FOLD_S_MAX, WITH_WEB
 from peers import wait_until
 from playwright.sync_api import Page, sync_playwright
+from scale import sized
 from visitor import Visitor
 
 from lichen.sdk.web import segment_of
 
 SHORT = 50
-LONG = 5_000
+LONG = sized(5_000, 100)
 RUN = 25
 """The messages that one side writes before the other does."""
-ROUNDS = 20
-OPENINGS = 60
+ROUNDS = sized(20, 1)
+OPENINGS = sized(60, 1)
 APPEARS_MS_MAX = 300
 RATIO_MAX = 1.25
 """Equal times, with room for noise."""

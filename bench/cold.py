@@ -16,6 +16,7 @@ import orjson
 from figures import Row, memory_mib
 from handshake import shake_hands
 from lichen_peer import LichenPeer
+from scale import sized
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, Message
@@ -25,7 +26,7 @@ from lichen.store.schema import open_for_writing
 
 CORPUS_MESSAGES = 20_000
 BATCH_MESSAGES = 5_000
-STARTS = 5
+STARTS = sized(5, 1)
 POLL_S = 2.0
 
 

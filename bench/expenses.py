@@ -22,9 +22,10 @@ from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
-from figures import Row, cpu_s, machine, memory_mib, print_table
+from figures import Row, cpu_s, machine, memory_mib, print_table, ratio
 from lichen_peer import LichenPeer
 from question_pages import SERVING, WAIT_S_MAX, Place
+from scale import sized
 from visitor import Visitor
 
 from lichen.apps.market.expenses.content import BILL, OBJECTION, Content, tag_of
@@ -33,7 +34,7 @@ from lichen.feed.circles import MEMBER, READS_BILLS, encode_request
 from lichen.feed.message import FeedId
 from lichen.lab.corpus.feed import SignedFeed
 
-SIZES = ((10, 30), (200, 2000))
+SIZES = sized(((10, 30), (200, 2000)), ((10, 30), (12, 40)))
 """The members and bills of the small and the large circle."""
 RATIO_MAX = 3
 FIRST_DAY = dt.date(2026, 1, 1)
@@ -181,7 +182,7 @@ def compare(
         "ratio": large.ms / small.ms,
         "small_cpu_ms": small.cpu_ms,
         "large_cpu_ms": large.cpu_ms,
-        "cpu_ratio": large.cpu_ms / small.cpu_ms,
+        "cpu_ratio": ratio(large.cpu_ms, small.cpu_ms),
     }
     goal = f"goal: at most {RATIO_MAX}" if rounds > 1 else ""
     return Row("the overview of expenses", subject, figures, goal)
@@ -195,7 +196,7 @@ def _typical(costs: Sequence[Cost]) -> Cost:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=40)
+    parser.add_argument("--rounds", type=int, default=sized(40, 2))
     rounds = parser.parse_args().rounds
     print_table([machine()])
     with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:

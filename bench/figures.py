@@ -12,6 +12,7 @@ from typing import Self
 
 import msgspec
 import psutil
+from scale import IS_SMALL
 
 SAMPLE_EVERY_S = 0.05
 
@@ -141,7 +142,7 @@ def machine() -> Row:
         "load": psutil.getloadavg()[0],
     }
     subject = f"{_processor()}, {platform.machine()}, Python {platform.python_version()}"
-    return Row("machine", subject, figures)
+    return Row("machine", subject, figures, "a small run: no goal is judged" if IS_SMALL else "")
 
 
 def _processor() -> str:

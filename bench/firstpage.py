@@ -23,14 +23,15 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 import figures
 from lichen_peer import LichenPeer
 from peers import wait_until
+from scale import sized
 from visitor import Visitor
 
 from lichen.lab.corpus import generate_corpus
 
-MESSAGES = 100_000
+MESSAGES = sized(100_000, 600)
 AUTHORS = 50
 SEED = 2020
-RUNS = 3
+RUNS = sized(3, 1)
 POLL_S = 0.25
 SETTLE_S = 5.0
 HOPS = 8  # everybody of the corpus is that near

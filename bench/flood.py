@@ -17,10 +17,11 @@ import orjson
 from browsers import HOME_WATCHES
 from figures import Row, percentile
 from lichen_peer import LichenPeer
+from scale import sized
 from visitor import Visitor
 
 RATE = 200
-REPLIES = 1800
+REPLIES = sized(1800, 40)
 THREADS = 20
 LATE_S_MAX = 10.0
 """A reply that is not reported this long after the last one counts as lost."""

@@ -28,6 +28,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
 import queries
+from scale import sized
 
 from lichen.apps.social.search.service import run_search
 from lichen.apps.social.search.view import SearchView
@@ -35,8 +36,8 @@ from lichen.cli.main import OBJECTS_NEW_MAX
 from lichen.feed.identity import parse_secret_file
 from lichen.store.schema import delete_database
 
-MESSAGES = 100_000
-RUNS = 3
+MESSAGES = sized(100_000, 600)
+RUNS = sized(3, 1)
 WORDS = "dolor"
 """The search term. Both programs answer one query, so that the index is really used."""
 KINDS = {"without search": False, "with search": True}

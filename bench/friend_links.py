@@ -13,10 +13,11 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 from lichen_peer import LichenPeer
 from lichen_room import LichenRoom
 from peers import JsPeer
+from scale import sized
 
 from lichen.feed.invites import ROOM_SEED
 
-GUESTS = 10
+GUESTS = sized(10, 1)
 
 
 def measure(folder: Path, invite: str) -> list[float]:

@@ -23,21 +23,22 @@ import gitssb
 from lichen_peer import LichenPeer
 from peers import JsPeer, Peer
 from program import PYTHON
+from scale import sized
 from visitor import Visitor
 from working import Work, lichen_environment
 
 from lichen.node.interface.paths import segment_of
 
-COMMITS = 960
-FILES = 1_000
-VISITS = 300
+COMMITS = sized(960, 5)
+FILES = sized(1_000, 10)
+VISITS = sized(300, 2)
 SUBJECTS = ("git", "git-ssb", "lichen")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--json", action="store_true")
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--runs", type=int, default=sized(3, 1))
     options = parser.parse_args()
     runs: dict[str, list[dict[str, float]]] = {subject: [] for subject in SUBJECTS}
     for _ in range(options.runs):
@@ -66,7 +67,7 @@ def measure_page(folder: Path, stack: ExitStack) -> figures.Row:
     times = [visitor.get(path).ms for _ in range(VISITS)]
     timings = {f"p{share}_ms": figures.percentile(times, share / 100) for share in (50, 99)}
     timings["first_ms"] = first.ms
-    return figures.Row("git pages", "folder of 1,000 files", timings, "target: p99_ms <= 100")
+    return figures.Row("git pages", f"folder of {FILES:,} files", timings, "target: p99_ms <= 100")
 
 
 def start(subject: str, home: Path, stack: ExitStack) -> tuple[Peer, dict[str, str]]:

@@ -21,17 +21,18 @@ from figures import Row, cpu_s
 from host_backup import files_in
 from peers import wait_until
 from probed_street import ProbedStreet, shows_poll
+from scale import sized
 
 from street import WAIT_S_MAX
 
 PARTS = "chat", "key", "rebuild", "memory", "catch-up", "backup", "admission"
-SHORT_MESSAGES = 200
-CHAT_ROUNDS = 10
+SHORT_MESSAGES = sized(200, 60)
+CHAT_ROUNDS = sized(10, 1)
 PHONES_MAX = 50
 """A host takes few more forms from one address."""
-NEXT_MESSAGES = 4
+NEXT_MESSAGES = sized(4, 1)
 RELOAD_S = 3
-IDLE_S = 10
+IDLE_S = sized(10, 1)
 
 Figures = dict[str, float]
 

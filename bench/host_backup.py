@@ -13,6 +13,8 @@ import tempfile
 import time
 from pathlib import Path
 
+from scale import sized
+
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.features.hosting import records
@@ -23,7 +25,7 @@ from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.home import Home, Hosted, Settings
 from lichen.node.runtime.service import Service
 
-SIZES = (30, 100, 5000)
+SIZES = sized((30, 100, 5000), (2, 2, 40))
 PHOTO_BYTES = 324_000
 DAY = (3, 60)
 """The photos and messages of one day."""

@@ -19,7 +19,6 @@ import html
 import io
 import os
 import re
-import shutil
 import statistics
 import sys
 import tempfile
@@ -37,13 +36,14 @@ import figures
 import growth
 import httpx
 import program
-from browsers import FLAGS
+from browsers import launch_chromium
 from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
 from growth import Figures, Size, Sizes, Streets
 from lichen_peer import LichenPeer
 from peers import wait_until
 from PIL import Image
 from playwright.sync_api import sync_playwright
+from scale import IS_SMALL, sized
 from street_history import POLL
 
 from street import QUIET_SHARE, WAIT_S_MAX, Street
@@ -59,12 +59,12 @@ TARGETS = {
 }
 SUMMED = "memory_mib", "idle_percent", "chat_kb", "chat_disk_kb"
 """The figures that add up if each member runs a peer."""
-NEWCOMER_MESSAGES = 2_000
-CHAT_MESSAGES = 100
+NEWCOMER_MESSAGES = sized(2_000, 30)
+CHAT_MESSAGES = sized(100, 1)
 """Enough to include checkpoints, at which SQLite writes changed pages a second time."""
 PAUSE_S = 0.1
 """A host has finished with a message once it is quiet for so long."""
-IDLE_S = 30
+IDLE_S = sized(30, 1)
 EVENT_S_MAX = 60
 PHOTO_PIXELS = 4032, 3024
 CHAT_WATCH = "groups.fresh"
@@ -89,6 +89,8 @@ def main() -> int:
                 figures.print_table([streets.measure(part)])
             else:
                 missed += _run(part, chosen.members, chosen.messages)
+    if IS_SMALL:
+        return 0
     for target in missed:
         print(f"missed: {target}")
     return int(bool(missed))
@@ -98,14 +100,19 @@ def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Measure a host and its members.")
     add = parser.add_argument
     add("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    add("--members", type=int, default=30, help="in the part members")
-    add("--messages", type=int, default=20_000, help="in each log of that part")
-    add("--chat-members", type=int, default=45)
-    add("--admission-members", type=int, default=198, help="including the newcomer")
-    add("--history", type=int, default=70_500, help="the messages of year three")
-    add("--young-history", type=int, default=5_000, help="with which its memory is compared")
-    add("--peers", type=int, default=4, help="in year three, including the host")
-    add("--authors", type=int, default=30, help="in year three")
+    add("--members", type=int, default=sized(30, 2), help="in the part members")
+    add("--messages", type=int, default=sized(20_000, 30), help="in each log of that part")
+    add("--chat-members", type=int, default=sized(45, 1))
+    add("--admission-members", type=int, default=sized(198, 2), help="including the newcomer")
+    add("--history", type=int, default=sized(70_500, 520), help="the messages of year three")
+    add(
+        "--young-history",
+        type=int,
+        default=sized(5_000, 60),
+        help="with which its memory is compared",
+    )
+    add("--peers", type=int, default=sized(4, 2), help="in year three, including the host")
+    add("--authors", type=int, default=sized(30, 4), help="in year three")
     add("--folder", type=Path, help="keeps the prepared streets for the next run")
     chosen = parser.parse_args()
     if unknown := set(chosen.parts) - set(PARTS):
@@ -146,8 +153,7 @@ def measure_newcomer(street: Street) -> Row:
     street.host()
     sizes: list[int] = []
     with sync_playwright() as playwright:
-        flags = [*FLAGS, *street.browser_flags()]
-        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=flags)
+        browser = launch_chromium(playwright, *street.browser_flags())
         page = browser.new_page(**playwright.devices["Pixel 7"])
         network = page.context.new_cdp_session(page)
         network.on("Network.loadingFinished", lambda done: sizes.append(done["encodedDataLength"]))

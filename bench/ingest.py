@@ -18,10 +18,11 @@ import corpora
 import floor
 from figures import PeakMemory, Row, medians
 from program import PYTHON
+from scale import sized
 
 import install
 
-RUNS = 3
+RUNS = sized(3, 1)
 SCRIPT = Path(__file__).with_name("ingest.js")
 PROGRAMS = (
     ("lichen, chain first", ("--verify", "chain")),

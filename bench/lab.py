@@ -23,6 +23,7 @@ from typing import Any
 import figures
 import networkx as nx
 import numpy as np
+from scale import sized
 
 from lichen.gossip.events import Address
 from lichen.lab.baselines.broadcast import EagerCore
@@ -43,13 +44,14 @@ from lichen.research.graphs.measures import (
 )
 from lichen.research.rng import ArrayRng, Floats
 
-MILLION = 1_000_000
-BASELINE_PEERS = 100_000
-EVENTS_PEERS = 20_000
+BROADCAST_PEERS = sized(1_000_000, 1_000)
+BASELINE_PEERS = sized(100_000, 1_000)
+EVENTS_PEERS = sized(20_000, 3_000)
 """For event-driven baselines, with which more would take minutes."""
-WHOLE_PEERS = 1_000
+WHOLE_PEERS = sized(1_000, 20)
 """For whole peers with links and logs on the same model; compare the cost per copy."""
-WORLD_PEERS = (100, 1_000, 4_000)
+WORLD_PEERS = sized((100, 1_000, 4_000), (20,))
+TABLES = sized("--all", "slime/shortest-path")
 BASELINES = Path("build/baselines/bin/python")
 REPEATS = 3
 
@@ -84,7 +86,7 @@ def by_bench(rows: list[figures.Row]) -> list[list[figures.Row]]:
 
 def broadcast() -> list[figures.Row]:
     """Flood one message to a million peers."""
-    graph = random_regular(MILLION, 8, ArrayRng(1, "bench"))
+    graph = random_regular(BROADCAST_PEERS, 8, ArrayRng(1, "bench"))
     small = random_regular(100, 4, ArrayRng(1, "bench"))
     rows = []
     for engine in Engine:
@@ -92,13 +94,15 @@ def broadcast() -> list[figures.Row]:
             continue
         compile_s, _told = timed(partial(flood, small, 0, engine=engine))
         seconds, result = best(partial(flood, graph, 0, engine=engine))
-        assert result.reached == MILLION
+        assert result.reached == BROADCAST_PEERS
         measured = {
             "seconds": seconds,
             "deliveries_per_s": result.sends / seconds,
             "first_call_s": compile_s,
         }
-        rows.append(figures.Row(f"one broadcast to {MILLION:,} peers, 8 links", engine, measured))
+        rows.append(
+            figures.Row(f"one broadcast to {BROADCAST_PEERS:,} peers, 8 links", engine, measured)
+        )
     return rows
 
 
@@ -298,11 +302,12 @@ def children_cpu_s() -> float:
 
 def tables() -> list[figures.Row]:
     """Reproduce every table from the command line."""
-    command = [sys.executable, "-m", "lichen", "lab", "reproduce", "--all", "--json"]
+    command = [sys.executable, "-m", "lichen", "lab", "reproduce", TABLES, "--json"]
     seconds, done = timed(lambda: subprocess.run(command, capture_output=True, check=False))
     count = float(len(done.stdout.splitlines()))
+    assert count, done.stderr
     measured = {"seconds": seconds, "rows": count}
-    return [figures.Row("lichen lab reproduce --all", "lichen", measured)]
+    return [figures.Row(f"lichen lab reproduce {TABLES}", "lichen", measured)]
 
 
 def compare(

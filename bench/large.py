@@ -34,6 +34,7 @@ from figures import Row, percentile
 from lichen_peer import LichenPeer
 from pages import WITH_WEB
 from peers import JsPeer
+from scale import IS_SMALL, sized
 from sync import make_peer
 from visitor import Visitor
 
@@ -44,7 +45,7 @@ from lichen.feed.message import FeedId
 from lichen.people.abouts import encode_follow
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 
-SIZES = (100_000, 1_000_000)
+SIZES = sized((100_000, 1_000_000), (600, 800))
 SMALL = ("taskset", "--cpu-list", "0", "prlimit", f"--data={512 * 10**6}")
 SETUPS = {"lichen": ("lichen", ()), "javascript": ("modern", ()), "small": ("lichen", SMALL)}
 """The kind of the sender, and the command in which the newcomer runs."""
@@ -55,7 +56,7 @@ POLL_S = 0.25
 HOME_EVERY_S = 1.0
 THREADS = 10
 """Home is readable with so many threads; a page has twelve, or fewer if they are long."""
-REQUESTS = 200
+REQUESTS = sized(200, 1)
 PAGES = (
     "/",
     "/activity",
@@ -101,6 +102,8 @@ def main() -> int:
             for rows in measure(name, folder, *chosen.sizes):
                 figures.print_table(rows)
                 missed += [f"{name}, {row.subject}: {row.note}" for row in rows if row.note]
+    if IS_SMALL:
+        return 0
     print("", *missed or ["All targets are met."], sep="\n")
     return int(bool(missed))
 
@@ -238,11 +241,11 @@ def _requests(peer: LichenPeer, page: str) -> Generator[float]:
 
 def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> list[Row]:
     bench = f"first sync: {name}"
-    growth = {key: large[key] / small[key] for key in small}
+    growth = {key: figures.ratio(large[key], small[key]) for key in small}
     over = [f"{key} is above {limit:g}" for key, limit in LIMITS.items() if large[key] > limit]
     return [
         Row(bench, "smaller", small),
-        Row(bench, "larger", large, "; ".join(over)),
+        Row(bench, "larger", large, "" if IS_SMALL else "; ".join(over)),
         Row(bench, "growth", growth, _judge("ready_s", growth["ready_s"])),
     ]
 
@@ -257,7 +260,7 @@ def _page_row(name: str, page: str, few: list[float], many: list[float]) -> Row:
 
 def _judge(figure: str, growth: float) -> str:
     most = GROWTH_MAX[figure]
-    return f"{figure} grows more than {most:g} times" if growth > most else ""
+    return f"{figure} grows more than {most:g} times" if growth > most and not IS_SMALL else ""
 
 
 if __name__ == "__main__":

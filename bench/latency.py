@@ -13,10 +13,11 @@ from pathlib import Path
 
 from figures import Row, percentile
 from peers import Peer, wait_until
+from scale import sized
 from sync import make_peer
 
-MESSAGES = 100
-WARM_UP = 20
+MESSAGES = sized(100, 2)
+WARM_UP = sized(20, 1)
 PAUSES_S = (0.031, 0.073, 0.047, 0.109, 0.061)
 SEEN_S_MAX = 20
 PAIRS = (

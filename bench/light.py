@@ -29,14 +29,15 @@ import wear
 from figures import Row, medians
 from handshake import shake_hands
 from lichen_peer import LichenPeer
+from scale import sized
 
 from lichen.store.schema import delete_database
 
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-pubs", "--no-web")
 BARE_PYTHON = "python -c pass"
 COMMANDS = ("lichen status", "lichen post Hello")
-COMMAND_RUNS = 15
-STARTS = 5
+COMMAND_RUNS = sized(15, 1)
+STARTS = sized(5, 1)
 OWN_PRIVATE_PARTS = 50
 """The owner's private messages in the test of the start are this part of the log."""
 
@@ -51,7 +52,9 @@ def main() -> int:
     }
     parser = argparse.ArgumentParser(description="Measure writes and CPU time.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(parts))
-    parser.add_argument("--messages", type=int, default=1_000_000, help="in the first sync")
+    parser.add_argument(
+        "--messages", type=int, default=sized(1_000_000, 600), help="in the first sync"
+    )
     parser.add_argument("--folder", type=Path, help="keeps the sender, which takes long to fill")
     chosen = parser.parse_args()
     if unknown := set(chosen.names) - set(parts):

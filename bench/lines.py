@@ -36,6 +36,7 @@ from lichen_peer import LichenPeer
 from networks import namespace, within
 from peers import JsPeer, Peer, wait_until
 from program import PYTHON
+from scale import sized
 from shaped_line import FAR, SLOW, Shape, line_to
 from working import Work, lichen_environment
 
@@ -43,7 +44,7 @@ SUBJECTS = ("lichen", "ssb-server")
 TRANSFER_S_MAX = 280
 SETTLE_S = 1.5
 """The pause before dialling, in which the JavaScript peers read their follow graph."""
-REPOSITORY_BYTES = 4_500_000
+REPOSITORY_BYTES = sized(4_500_000, 200_000)
 
 
 class Run:
@@ -203,19 +204,33 @@ class Case(NamedTuple):
     transfer: Callable[[Run], None]
 
 
+def _files_case(shapes: tuple[Shape, ...], count: int, size: int, receiver_count: int = 1) -> Case:
+    title = f"{count} files of {size // 1000:,} kB"
+    if receiver_count > 1:
+        title += f" to each of {receiver_count}"
+    return Case(title, shapes, partial(fetch_files, count, size, receiver_count=receiver_count))
+
+
+def _sync_case(shape: Shape, count: int) -> Case:
+    return Case(f"first sync of {count:,} messages", (shape,), partial(sync, count))
+
+
+def _clone_case(shape: Shape) -> Case:
+    return Case(f"clone of {REPOSITORY_BYTES / 1e6:g} MB", (shape,), clone)
+
+
+# Even a small transfer lasts long enough for one post.
 CASES = {
-    "small-far": Case("200 files of 20 kB", (FAR,), partial(fetch_files, 200, 20_000)),
-    "photos-far": Case("30 photos of 300 kB", (FAR,), partial(fetch_files, 30, 300_000)),
-    "sync-far": Case("first sync of 20,000 messages", (FAR,), partial(sync, 20_000)),
-    "clone-far": Case("clone of 4.5 MB", (FAR,), clone),
-    "two-lines": Case("6 files of 4 MB", (SLOW, FAR), partial(fetch_files, 6, 4_000_000)),
-    "small-slow": Case("200 files of 20 kB", (SLOW,), partial(fetch_files, 200, 20_000)),
-    "photos-slow": Case("30 photos of 300 kB", (SLOW,), partial(fetch_files, 30, 300_000)),
-    "four-slow": Case(
-        "8 photos to each of four", (SLOW,), partial(fetch_files, 8, 300_000, receiver_count=4)
-    ),
-    "sync-slow": Case("first sync of 5,000 messages", (SLOW,), partial(sync, 5_000)),
-    "clone-slow": Case("clone of 4.5 MB", (SLOW,), clone),
+    "small-far": _files_case((FAR,), sized(200, 10), 20_000),
+    "photos-far": _files_case((FAR,), sized(30, 1), 300_000),
+    "sync-far": _sync_case(FAR, sized(20_000, 200)),
+    "clone-far": _clone_case(FAR),
+    "two-lines": _files_case((SLOW, FAR), sized(6, 2), sized(4_000_000, 300_000)),
+    "small-slow": _files_case((SLOW,), sized(200, 10), 20_000),
+    "photos-slow": _files_case((SLOW,), sized(30, 1), 300_000),
+    "four-slow": _files_case((SLOW,), sized(8, 1), 300_000, receiver_count=sized(4, 2)),
+    "sync-slow": _sync_case(SLOW, sized(5_000, 200)),
+    "clone-slow": _clone_case(SLOW),
 }
 
 

@@ -19,6 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 import apsw
 from figures import Row, Usage, machine, percentile, print_table
 from lichen_peer import LichenPeer
+from scale import sized
 from visitor import Visitor
 
 from lichen.apps import all_apps
@@ -39,8 +40,8 @@ from lichen.store.views.order import SLICE_ROWS
 SERVING = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 BEGAN_MS = 1.6e12
 APART_MS = 1_800_000
-PAGES = 300
-OFFERS = 20
+PAGES = sized(300, 2)
+OFFERS = sized(20, 2)
 WAIT_S_MAX = 600
 
 
@@ -177,7 +178,7 @@ def _times(subject: str, times_ms: list[float], goal: str) -> Row:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--events", type=int, default=100_000)
+    parser.add_argument("--events", type=int, default=sized(100_000, 100))
     events = parser.parse_args().events
     print_table([machine()])
     with tempfile.TemporaryDirectory() as name, ExitStack() as stack:

@@ -16,13 +16,14 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 import ingest
 import program
 from figures import Row, medians, print_table
+from scale import sized
 
 import install
 from lichen.feed.identity import generate_identity
 from lichen.node.migration.folder import LOGS
 from lichen.node.runtime.home import Home, write_secret
 
-RUNS = 9
+RUNS = sized(9, 1)
 SCRIPT = Path(__file__).with_suffix(".js")
 LINES = "JSON lines"
 

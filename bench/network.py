@@ -16,6 +16,7 @@ from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 
 import msgspec
+from scale import IS_SMALL, sized
 
 from lichen.lab.acceptance import community, dissemination, laptop
 from lichen.lab.acceptance.harness import Figure
@@ -53,7 +54,8 @@ def print_test(runs: Sequence[Run]) -> None:
     cpu_s = sum(run.cpu_s for run in runs)
     print(f"\n{runs[0].gate} (size {runs[0].size:,}; {cpu_s:.0f} s of CPU)")
     for figure in summarise([run.figures for run in runs]):
-        _print_row({True: "pass", False: "MISS", None: ""}[figure.passes], *figure.cells())
+        verdict = {True: "pass", False: "MISS", None: ""}[figure.passes]
+        _print_row("" if IS_SMALL else verdict, *figure.cells())
 
 
 def _print_row(verdict: str, name: str, bound: str, ours: str, rivals: str) -> None:
@@ -66,8 +68,12 @@ def main() -> int:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(TESTS))
-    parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3], metavar="SEED")
-    parser.add_argument("--scale", type=float, default=1.0, help="factor on the size of each test")
+    parser.add_argument(
+        "--seeds", type=int, nargs="+", default=sized([1, 2, 3], [1]), metavar="SEED"
+    )
+    parser.add_argument(
+        "--scale", type=float, default=sized(1.0, 0.001), help="factor on the size of each test"
+    )
     parser.add_argument("--jobs", type=int, default=min(4, os.cpu_count() or 1), help="processes")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each run")
     chosen = parser.parse_args()
@@ -95,6 +101,8 @@ def main() -> int:
                 print_test(runs)
     finally:
         pool.shutdown(cancel_futures=True)
+    if IS_SMALL:
+        return 0
     if missed:
         print(f"\nMissed: {', '.join(missed)}.", file=sys.stderr)
     return 1 if missed else 0

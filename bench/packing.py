@@ -21,6 +21,7 @@ from pathlib import Path
 import msgspec
 from corpora import write_ascii, write_mixed
 from figures import Row, machine, print_table
+from scale import IS_SMALL, sized
 
 from lichen.apps.social.content import Post, encode_post
 from lichen.feed.canonical import encode_compact
@@ -29,7 +30,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, FeedState, Rejected
 from lichen.feed.packing import Previous, pack, unpack
 
-MESSAGES = 10_000
+MESSAGES = sized(10_000, 300)
 MEDIAN_BYTES_MAX = 115
 POST_BYTES_MAX = 170
 """With the 10 bytes of a frame, a post of 140 characters takes at most 180."""
@@ -85,11 +86,13 @@ def main() -> int:
         mixed = [] if log_path else list(measure(read(write_mixed(MESSAGES, Path(folder)))))
     if mixed:
         report("generated log in many scripts", mixed)
-    gates = (
+    gates: list[tuple[str, float, int]] = [
         ("largest post, bytes", max(sizes.packed for sizes in posts), POST_BYTES_MAX),
-        ("median, bytes", statistics.median(sizes.packed for sizes in log), MEDIAN_BYTES_MAX),
         ("not restored", sum(not sizes.is_restored for sizes in (*posts, *log, *mixed)), 0),
-    )
+    ]
+    if not IS_SMALL:
+        median_bytes = statistics.median(sizes.packed for sizes in log)
+        gates.append(("median, bytes", median_bytes, MEDIAN_BYTES_MAX))
     print_table(
         Row(
             "bounds",

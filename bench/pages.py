@@ -24,6 +24,7 @@ import orjson
 from figures import Row, cpu_s, percentile
 from lichen_peer import LichenPeer
 from peers import JsPeer
+from scale import sized
 from visitor import Visited, Visitor
 
 from lichen.feed.message import FeedId
@@ -34,14 +35,14 @@ from lichen.people.abouts import encode_follow
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
-AUTHORS = 150
-FOLLOWED = 100
+AUTHORS = sized(150, 15)
+FOLLOWED = sized(100, 10)
 SEED = 2020
-REQUESTS_MAX = 300
+REQUESTS_MAX = sized(300, 2)
 ROW_S_MAX = 10.0
 """A slow page is asked for less often; the column ``requests`` shows it."""
 PAGES_AGAIN = 100
-OTHERS_TIMES = 20
+OTHERS_TIMES = sized(20, 1)
 FOLD_S_MAX = 120
 TARGET = "target: p99_ms <= 30, max_kb <= 100"
 BASELINE_NOTE = "the newest 150 messages of the followed, one below the other"

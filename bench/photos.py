@@ -4,7 +4,6 @@ A relay counts all bytes between the phone and the host, in both directions and 
 scripts and live updates are included. It fails if a target is missed.
 """
 
-import shutil
 import socket
 import statistics
 import sys
@@ -19,17 +18,18 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "support"))
 
 import figures
-from browsers import FLAGS
+from browsers import launch_chromium
 from figures import Row
 from playwright.sync_api import Page, expect, sync_playwright
 from sample_photos import camera_photo, stored_photo
+from scale import IS_SMALL, sized
 from street_history import POLL
 
 from street import DOMAIN, Street
 
 TARGETS = {"scrolled_kb": 2500, "again_kb": 250, "sending_kb": 600}
-PHOTOS = 30
-MESSAGES = 100
+PHOTOS = sized(30, 2)
+MESSAGES = sized(100, 20)
 QUIET_MS = 3000
 WAIT_MS_MAX = 120_000
 PICTURES = "#chat-lines .photo img"
@@ -78,6 +78,8 @@ def main() -> int:
             "sending_kb": _count(page, relay, lambda: _send(page, camera)),
         }
     figures.print_table([Row(f"a chat with {PHOTOS} photos", "Chromium", measured)])
+    if IS_SMALL:
+        return 0
     missed = [name for name, most in TARGETS.items() if measured[name] > most]
     for name in missed:
         print(f"missed: {name} <= {TARGETS[name]}")
@@ -87,8 +89,7 @@ def main() -> int:
 def _join(stack: ExitStack, street: Street, relay: Relay) -> Page:
     playwright = stack.enter_context(sync_playwright())
     through_relay = f"--host-resolver-rules=MAP {DOMAIN} 127.0.0.1:{relay.port}"
-    flags = [*FLAGS, *street.browser_flags(), through_relay]
-    browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=flags)
+    browser = launch_chromium(playwright, *street.browser_flags(), through_relay)
     page = browser.new_page(**playwright.devices["Pixel 7"])
     page.set_default_timeout(WAIT_MS_MAX)
     expect.set_options(timeout=WAIT_MS_MAX)

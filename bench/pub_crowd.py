@@ -25,6 +25,7 @@ from callers import Caller
 from figures import Row, Usage, machine, print_table
 from lichen_room import LichenRoom
 from peers import JsPeer, PeerError, wait_until
+from scale import sized
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import FeedId
@@ -189,7 +190,7 @@ def compare(count: int, names: Sequence[str]) -> list[Row]:
 def main() -> None:
     """Print a table for each number of members."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--members", type=int, nargs="+", default=[100, 1000])
+    parser.add_argument("--members", type=int, nargs="+", default=sized([100, 1000], [5]))
     parser.add_argument("--pubs", choices=PUBS, nargs="+", default=list(PUBS))
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))

@@ -16,12 +16,13 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 from figures import Row, medians, percentile, print_table
+from scale import sized
 from sync import make_peer
 
-BATCHED = 5_000
-ROUNDS = 5
-RUNS = 7
-SINGLE = 300
+BATCHED = sized(5_000, 100)
+ROUNDS = sized(5, 2)
+RUNS = sized(7, 1)
+SINGLE = sized(300, 3)
 PAGE = bytes(4096)
 CONTENTS = [{"type": "post", "text": f"message {number} of many"} for number in range(BATCHED)]
 WAYS: dict[str, Callable[[Any], object]] = {

@@ -41,6 +41,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 import figures
 from handshake import shake_hands
 from lichen_peer import LichenPeer
+from scale import sized
 
 import install
 from lichen.apps import all_apps
@@ -60,12 +61,12 @@ from lichen.store.schema import delete_database
 from lichen.store.store import Store
 from lichen.store.views.queries import LogPage
 
-MESSAGES = 100_000
-LARGE = 1_000_000
-AUTHORS = 1_000
+MESSAGES = sized(100_000, 600)
+LARGE = sized(1_000_000, 800)
+AUTHORS = sized(1_000, 20)
 SEED = 2020
-RUNS = 200
-STARTS = 5
+RUNS = sized(200, 2)
+STARTS = sized(5, 1)
 SETTLE_S_MAX = 600
 REPLIES = 5
 LIKES = 5

@@ -15,6 +15,8 @@ from functools import partial
 from math import isinf
 from statistics import fmean, median
 
+from scale import IS_SMALL, sized
+
 from lichen.gossip.radio.budget import HOUR_S
 from lichen.lab.acceptance.harness import Figure
 from lichen.lab.radio import newcomer, scenarios
@@ -100,7 +102,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--seeds", type=int, default=40, help="how many, from 1 on")
+    parser.add_argument("--seeds", type=int, default=sized(40, 1), help="how many, from 1 on")
     seeds = range(1, max(parser.parse_args().seeds, 1) + 1)
     print(f"1,200 bit/s, {scenarios.LOSS:.0%} loss, {len(seeds)} seeds")
     passes = True
@@ -113,14 +115,16 @@ def main() -> int:
                 if figure.at_least
                 else ""
             )
-            verdict = "MISS" if not figure.passes else "pass" if bound else ""
+            verdict = ""
+            if bound and not IS_SMALL:
+                verdict = "pass" if figure.passes else "MISS"
             rivals = ", ".join(f"{who} {_write(value)}" for who, value in figure.rivals.items())
             ours = f"{_write(figure.ours)} {figure.unit}"
             print(
                 f"{verdict:4}  {figure.name:40}  {bound:7}  {ours:9}  {rivals}".rstrip(), flush=True
             )
             passes &= figure.passes
-    return 0 if passes else 1
+    return 0 if passes or IS_SMALL else 1
 
 
 if __name__ == "__main__":

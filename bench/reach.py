@@ -11,6 +11,8 @@ import time
 from pathlib import Path
 from typing import Literal
 
+from scale import IS_SMALL, sized
+
 TESTS = Path(__file__).resolve().parents[1] / "tests"
 sys.path[:0] = [str(TESTS / name) for name in ("js", "namespaces", "support")]
 
@@ -18,7 +20,7 @@ from homes import Kind, homes  # noqa: E402 (found by the line above)
 from lichen_peer import LichenPeer  # noqa: E402 (the same)
 
 BOUND_S = 2.0
-RUNS = 5
+RUNS = sized(5, 1)
 
 
 def measure(protocol: Literal["pcp", "nat-pmp", "upnp"]) -> list[float]:
@@ -47,6 +49,8 @@ def main() -> int:
         seconds = measure(protocol)
         median, most = statistics.median(seconds), max(most, *seconds)
         print(f"mapped by {protocol}: median {median:.2f} s, most {max(seconds):.2f} s")
+    if IS_SMALL:
+        return 0
     print(f"bound {BOUND_S:.0f} s: {'missed' if most > BOUND_S else 'met'}")
     return int(most > BOUND_S)
 

@@ -24,18 +24,19 @@ from callers import Caller
 from figures import Row, Usage, cpu_s, machine, percentile, print_table
 from lichen_room import LichenRoom
 from peers import JsPeer, wait_until
+from scale import sized
 
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.wire.events import BodyType, SendItems
 
-BLOBS = 12
+BLOBS = sized(12, 1)
 BLOB_BYTES = 4_000_000
-RUNS = 200
+RUNS = sized(200, 2)
 RUN_BYTES = 256_000
-ROUND_TRIPS = 200
-MEMBERS = 1000
-CLAIMS = 1000
-RACES = 100
+ROUND_TRIPS = sized(200, 2)
+MEMBERS = sized(1000, 10)
+CLAIMS = sized(1000, 10)
+RACES = sized(100, 2)
 AnyRoom = LichenRoom | JsPeer
 
 

@@ -22,10 +22,11 @@ import publish
 import queries
 import start
 import sync
+from scale import sized
 
 import install
 
-MESSAGES = 100_000
+MESSAGES = sized(100_000, 300)
 
 
 def main() -> None:
@@ -39,7 +40,7 @@ def main() -> None:
     )
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="of ingest and sync")
-    parser.add_argument("--cold-messages", type=int, default=1_000_000, help="of cold")
+    parser.add_argument("--cold-messages", type=int, default=sized(1_000_000, 300), help="of cold")
     parser.add_argument("--large", type=int, default=queries.LARGE, help="of queries; 0: none")
     chosen = parser.parse_args()
     benches: dict[str, Callable[[Path], Iterable[list[figures.Row]]]] = {

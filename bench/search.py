@@ -32,6 +32,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
 import queries
+from scale import sized
 
 import install
 from lichen.apps.social.search.people import people_meant
@@ -47,9 +48,9 @@ from lichen.store.schema import delete_database
 from lichen.store.store import Store, read_binding
 from lichen.store.views.base import ContactsView
 
-MESSAGES = 100_000
-LARGE = 1_000_000
-RUNS = 100
+MESSAGES = sized(100_000, 600)
+LARGE = sized(1_000_000, 800)
+RUNS = sized(100, 2)
 RARE_MESSAGES = 10
 """In how many messages a rare word is, about."""
 

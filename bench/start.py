@@ -11,13 +11,14 @@ from figures import Row, cpu_s, memory_mib
 from handshake import shake_hands
 from peers import Peer
 from program import PYTHON
+from scale import sized
 from sync import make_peer
 
-STARTS = 5
-IDLE_S = 3.0
-HANDSHAKES = 300
+STARTS = sized(5, 1)
+IDLE_S = sized(3.0, 0.5)
+HANDSHAKES = sized(300, 4)
 HANDSHAKES_AT_ONCE = 4
-VERSIONS = 15
+VERSIONS = sized(15, 1)
 KINDS = ("lichen", "legacy", "modern")
 
 

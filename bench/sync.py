@@ -19,10 +19,11 @@ import orjson
 from figures import Row, Usage, cpu_s, medians
 from lichen_peer import LichenPeer
 from peers import JsPeer, Peer
+from scale import sized
 
 from lichen.store.origin import forget_origin
 
-RUNS = 3
+RUNS = sized(3, 1)
 SYNC_S_MAX = 600
 POLL_S = 0.1
 NEARLY = 0.9

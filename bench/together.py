@@ -19,10 +19,11 @@ from figures import Row, machine, print_table
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure as Drawing
 from pledges import LOOKS, Result, Setting, run
+from scale import IS_SMALL, sized
 
 from lichen.lab.acceptance.harness import Figure
 
-PICTURES = Path(__file__).resolve().parents[1] / "docs" / "pictures"
+PICTURES = Path(__file__).resolve().parents[1] / sized("docs", "build") / "pictures"
 SPREAD_PERCENT_MAX = 10
 PARTS = ("pledge", "bytes", "pages")
 BLUE = "#0b62a4"
@@ -140,7 +141,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", help=f"some of {', '.join(PARTS)}; all by default")
     parser.add_argument("--seeds", type=int, nargs="+", default=[1], help="of the pledge")
-    parser.add_argument("--small", action="store_true", help="a quick trial; it may miss bounds")
     parser.add_argument("--pictures", type=Path, default=PICTURES, help="the folder for them")
     options = parser.parse_args()
     parts = options.parts or PARTS
@@ -150,23 +150,23 @@ def main() -> int:
     print_table([machine()])
     with ProcessPoolExecutor() as pool:
         if "pledge" in parts:
-            people, size = (12, 4) if options.small else (1000, 100)
+            people, size = sized((1000, 100), (12, 4))
             settings = [Setting(people, size, seed) for seed in options.seeds]
             figures += report_pledge([*pool.map(run, settings)], options.pictures)
         if "bytes" in parts:
-            sizes, size = ((12, 16), 4) if options.small else ((100, 300, 1000), 50)
+            sizes, size = sized(([100, 300, 1000], 50), ([8, 12], 4))
             settings = [Setting(n, size, hops=hops, offline=0) for hops in (1, 2) for n in sizes]
             figures += report_bytes([*pool.map(run, settings)], options.pictures)
     if "pages" in parts:
-        answers, questions, visits = (8, 2, 2) if options.small else (200, 300, 200)
+        answers, questions, visits = sized((200, 300, 200), (8, 2, 1))
         figures += report_pages(question_pages.measure(answers, questions, visits))
     print()
     for figure in figures:
         bounds = {"at most": figure.at_most, "at least": figure.at_least}
         bound = "".join(f"{name} {value:g}" for name, value in bounds.items() if value)
-        verdict = "" if figure.passes else " FAILS"
+        verdict = "" if figure.passes or IS_SMALL else " FAILS"
         print(f"{figure.name:34}{figure.ours:7.1f} {figure.unit:4}{bound}{verdict}")
-    return int(not all(figure.passes for figure in figures))
+    return 0 if IS_SMALL or all(figure.passes for figure in figures) else 1
 
 
 if __name__ == "__main__":

@@ -17,11 +17,12 @@ import program
 from figures import PeakMemory, Row
 from lichen_peer import LichenPeer
 from PIL import Image
+from scale import sized
 
 from street import Street
 
-MEMBERS = 5
-UPLOADS = 20
+MEMBERS = sized(5, 1)
+UPLOADS = sized(20, 2)
 FILE_BYTES = 30 * 10**6
 MESSAGES = 50
 

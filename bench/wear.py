@@ -21,13 +21,14 @@ from figures import Row, written_bytes
 from lichen_peer import LichenPeer
 from pages import FOLD_S_MAX, WITH_WEB
 from peers import wait_until
+from scale import sized
 from visitor import Visitor
 
 from lichen.lab.corpus.rng import CorpusRng
 from lichen.lab.corpus.texts import write_words
 
-LOG_MESSAGES = 10_000
-ROUNDS = 30
+LOG_MESSAGES = sized(10_000, 300)
+ROUNDS = sized(30, 1)
 APART_S = 60
 STEP_PAUSE_S = 0.1
 

@@ -1,7 +1,7 @@
 """Measure the web app: ``make bench-web``, or some of it by name.
 
 python bench/web.py                     pages, paint, typing, rival, seen, flood and chat
-python bench/web.py open start          idle pages and start-up, which run only by name
+python bench/web.py open start          idle pages and start-up, only by name or in a small run
 python bench/web.py pages --json        one benchmark, a line of JSON for each row
 
 The exit code is 1 if a target of chat is missed.
@@ -25,12 +25,13 @@ import pages
 import start
 from lichen_peer import LichenPeer
 from peers import Peer
+from scale import IS_SMALL, sized
 from sync import make_peer
 from visitor import Visitor
 
 import install
 
-MESSAGES = 100_000
+MESSAGES = sized(100_000, 600)
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-web")
 
 
@@ -54,7 +55,7 @@ def main() -> int:
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="in the peer's log")
     chosen = parser.parse_args()
-    names = set(chosen.names or {*known} - {"open", "start"})
+    names = set(chosen.names or sized({*known} - {"open", "start"}, {*known}))
     if unknown := names - set(known):
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
     show = figures.print_json if chosen.json else figures.print_table
@@ -74,7 +75,7 @@ def main() -> int:
         rows = chat.measure(Path(folder) / "chat") if "chat" in names else []
         if rows:
             show(rows)
-    return int(any(map(chat.is_missed, rows)))
+    return int(not IS_SMALL and any(map(chat.is_missed, rows)))
 
 
 def measure_start(folder: Path) -> list[figures.Row]:

@@ -11,6 +11,7 @@ from typing import Protocol
 
 import msgspec
 from figures import percentile
+from scale import sized
 
 from lichen.feed.message import RawMessage
 from lichen.lab.world.formats import lab_identity
@@ -29,10 +30,10 @@ CUT_PEERS = (2, 5, 9)
 UPLINK_BYTES_PER_S = 125_000.0
 DELAY_S = (0.04, 0.16)
 JITTER = 0.2
-ARCHIVE_FEEDS = 100
-ARCHIVE_MESSAGES = 100
+ARCHIVE_FEEDS = sized(100, 2)
+ARCHIVE_MESSAGES = sized(100, 5)
 """In each feed."""
-ROUNDS = 5
+ROUNDS = sized(5, 1)
 """Posts of each writer in a phase."""
 POST_EVERY_S = 0.2
 POLL_S = 0.5
