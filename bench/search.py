@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import closing
 from functools import partial
 from itertools import pairwise
@@ -92,7 +92,7 @@ def measure(
     with closing(open_store(log)) as store:
         total = store.log.last_no
         folding = fold(store)
-        questions, me = choose_questions(store)
+        questions, me = choose_questions(store, _stop_words() if lines else ())
         lichen_answers = ask_all(store, me, questions, runs)
     baseline_answers: dict[str, Any] = {}
     if lines is not None:
@@ -173,7 +173,15 @@ def fold(store: Store) -> list[figures.Row]:
     return [figures.Row(f"folding the search of {total:,} messages", "lichen", per_message)]
 
 
-def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
+def _stop_words() -> set[str]:
+    """Return the words that ssb-search2 does not index. It would find nothing, and do so fast."""
+    install.install("modern")
+    module = install.modules("modern") / "ssb-search2" / "lib" / "stop-words.js"
+    script = "JSON.stringify(require(process.argv[1]).default.en)"
+    return set(json.loads(subprocess.check_output([install.NODE, "--print", script, module])))
+
+
+def choose_questions(store: Store, stop_words: Collection[str]) -> tuple[dict[str, str], FeedId]:
     """Choose words by frequency, of letters only, since ssb-search2 tokenises differently."""
     with apsw.Connection(str(store.directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY) as db:
         db.execute("CREATE VIRTUAL TABLE temp.frequency USING fts5vocab('main', 'search', 'row')")
@@ -183,6 +191,7 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
                 "SELECT term, doc FROM temp.frequency WHERE length(term) BETWEEN 5 AND 12"
                 " AND term NOT GLOB '*[^a-z]*' ORDER BY doc DESC"
             )
+            if term not in stop_words
         ]
         early_s = db.execute(
             "SELECT written_s FROM search_times ORDER BY 1 LIMIT 1"
@@ -194,8 +203,9 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
     rare = min(term_counts, key=lambda term_count: abs(term_count[1] - RARE_MESSAGES))[0]
     longest = max(store.log.clock().items(), key=lambda clock_entry: clock_entry[1])[0]
     excerpt = ask_once(store, longest, common).found[0].excerpt.text.split()
+    terms = {term for term, _ in term_counts}
     pair = next(
-        (f"{a} {b}" for a, b in pairwise(excerpt) if (a + b).isalpha()),
+        (f"{a} {b}" for a, b in pairwise(excerpt) if {a, b} <= terms),
         f"{common} {second}",
     )
     return {
@@ -276,6 +286,7 @@ def ask_baseline(folder: Path, lines: Path, questions: dict[str, str], runs: int
     command = [str(install.NODE), str(script), json.dumps(request)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
     result: dict[str, Any] = json.loads(done.stdout)
+    assert result["answers"]["a common word"]["found"], "the baseline has indexed the messages"
     return result
 
 
