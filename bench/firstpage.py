@@ -39,6 +39,7 @@ THREADS = 12
 SYNC_S_MAX = 600
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 _THREAD = b'<section class="thread">'
+_OLDER = b'rel="next"'
 
 
 def main() -> None:
@@ -88,7 +89,8 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
                 thread_count = page.body.count(_THREAD)
                 if thread_count and math.isnan(first_s):
                     first_s = time.monotonic() - began
-                if thread_count >= THREADS:
+                # With long threads, a page is full earlier, and then links to the next.
+                if thread_count >= THREADS or (thread_count and _OLDER in page.body):
                     break
                 if time.monotonic() - began > SYNC_S_MAX:
                     raise TimeoutError(f"{thread_count} threads are shown after {SYNC_S_MAX} s")

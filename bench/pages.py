@@ -38,7 +38,7 @@ WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 AUTHORS = sized(150, 15)
 FOLLOWED = sized(100, 10)
 SEED = 2020
-REQUESTS_MAX = sized(300, 2)
+REQUESTS_MAX = sized(300, 3)
 ROW_S_MAX = 10.0
 """A slow page is asked for less often; the column ``requests`` shows it."""
 PAGES_AGAIN = 100
