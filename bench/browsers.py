@@ -11,7 +11,7 @@ import time
 from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlsplit
 
 from figures import Row, cpu_s, memory_mib, percentile
 from lichen_peer import LichenPeer
@@ -158,7 +158,7 @@ def measure_open_pages(peer: LichenPeer) -> list[Row]:
     with ExitStack() as lines:
         for _ in range(OPEN_PAGES):
             line = lines.enter_context(Visitor(peer.open_web()))
-            line.listen("/live?" + urlencode([("watch", name) for name in HOME_WATCHES]))
+            line.listen(HOME_WATCHES)
         rows.append(_idle(peer, f"{OPEN_PAGES} pages", "target: cpu_percent <= 1"))
     return rows
 

@@ -45,8 +45,7 @@ def measure(reader: LichenPeer, folder: Path) -> list[Row]:
         }
         counted: Times = {watch: [] for watch in roots}
         with Visitor(reader.open_web()) as visitor:
-            query = urlencode([("watch", name) for name in (*HOME_WATCHES, *roots)])
-            line = visitor.listen(f"/live?{query}")
+            line = visitor.listen([*HOME_WATCHES, *roots])
             counter = threading.Thread(target=_read_counts, args=(line, counted), daemon=True)
             counter.start()
             began = time.monotonic()

@@ -45,6 +45,7 @@ from PIL import Image
 from playwright.sync_api import sync_playwright
 from scale import IS_SMALL, sized
 from street_history import POLL
+from visitor import LIVE_PATH
 
 from street import QUIET_SHARE, WAIT_S_MAX, Street
 
@@ -238,9 +239,11 @@ def _open_chat(phone: httpx.Client, path: str) -> SimpleQueue[float]:
     times: SimpleQueue[float] = SimpleQueue()
 
     def listen() -> None:
-        opening = phone.stream("GET", "/live", params={"watch": watches})
-        with suppress(httpx.TransportError), opening as stream:
-            for line in stream.iter_lines():
+        with suppress(httpx.TransportError), phone.stream("GET", LIVE_PATH) as stream:
+            lines = stream.iter_lines()
+            next(lines)  # the first ping: from now on the stream takes watches
+            phone.post(LIVE_PATH, json={"watches": watches}).raise_for_status()
+            for line in lines:
                 if f'"watch":"{CHAT_WATCH}"' in line:
                     times.put(time.monotonic())
 

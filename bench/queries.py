@@ -45,12 +45,12 @@ from scale import sized
 
 import install
 from lichen.apps import all_apps
-from lichen.apps.social.content import parse_vote
 from lichen.apps.social.queries import people, profiles, threads, timeline
 from lichen.apps.social.queries.reactions import reactions
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.votes import parse_vote
 from lichen.lab.corpus import generate_corpus
 from lichen.node.interface.app import views_of
 from lichen.people.network import network_of, read_network

@@ -2,12 +2,16 @@
 
 import http.client
 import time
+from collections.abc import Sequence
+from contextlib import closing
 from typing import Self
 from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
 VISIT_S_MAX = 120
+LIVE_PATH = "/live?stream=bench"
+"""The stream of live updates. Its name need only be unique within a session."""
 
 
 class Visited(msgspec.Struct, frozen=True):
@@ -51,10 +55,20 @@ class Visitor:
             raise ValueError(f"{path} answered {status}")
         return Visited(body, ms)
 
-    def listen(self, path: str) -> http.client.HTTPResponse:
-        """Request an endless response, and leave it open."""
-        self._connection.request("GET", path, headers=self._headers)
-        return self._connection.getresponse()
+    def listen(self, watches: Sequence[str]) -> http.client.HTTPResponse:
+        """Open the stream of live updates as a page does, and leave it open."""
+        self._connection.request("GET", LIVE_PATH, headers=self._headers)
+        events = self._connection.getresponse()
+        events.readline()  # the first ping: from now on the stream takes watches
+        host, port = self._connection.host, self._connection.port
+        with closing(http.client.HTTPConnection(host, port, VISIT_S_MAX)) as second:
+            sent = {"origin": self._origin, "content-type": "application/json"}
+            body = msgspec.json.encode({"watches": watches})
+            second.request("POST", LIVE_PATH, body, self._headers | sent)
+            status = second.getresponse().status
+        if status != 204:
+            raise ValueError(f"{LIVE_PATH} answered {status}")
+        return events
 
     def _ask(self, path: str, form: str | None = None) -> tuple[int, bytes]:
         if form is None:
