@@ -58,9 +58,9 @@ def measure(reader: LichenPeer, folder: Path) -> list[Row]:
             delays = [(end - start) * 1000 for start, end in pairs]
     finally:
         writer.kill()
+    assert delays, "the page gets updates"
     figures = {"replies": REPLIES, "per_s": rate, "lost": REPLIES - len(delays)}
-    if delays:
-        figures |= {"p50_ms": statistics.median(delays), "p99_ms": percentile(delays, 0.99)}
+    figures |= {"p50_ms": statistics.median(delays), "p99_ms": percentile(delays, 0.99)}
     return [Row("live updates", "lichen -> lichen", figures, f"target: per_s {RATE}, lost 0")]
 
 
@@ -86,7 +86,8 @@ def _read_counts(lines: Iterable[bytes], counted: Times) -> None:
     """Record when each reply was first counted, until all are."""
     with suppress(OSError, ValueError, HTTPException):  # the stream was closed
         for line in lines:
-            event = orjson.loads(line[5:]) if line.startswith(b"data:") else {}
+            # A ping has a line of data too, which is empty.
+            event = orjson.loads(line[5:]) if line.startswith(b"data: {") else {}
             if event.get("watch") in counted and event["answer"]:
                 times = counted[event["watch"]]
                 count = int(event["answer"]["text"].split()[0])
