@@ -60,8 +60,8 @@ class Visitor:
         self._connection.request("GET", LIVE_PATH, headers=self._headers)
         events = self._connection.getresponse()
         events.readline()  # the first ping: from now on the stream takes watches
-        host, port = self._connection.host, self._connection.port
-        with closing(http.client.HTTPConnection(host, port, VISIT_S_MAX)) as second:
+        address = self._connection.host, self._connection.port
+        with closing(http.client.HTTPConnection(*address, VISIT_S_MAX)) as second:
             sent = {"origin": self._origin, "content-type": "application/json"}
             body = msgspec.json.encode({"watches": watches})
             second.request("POST", LIVE_PATH, body, self._headers | sent)
