@@ -134,7 +134,8 @@ def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
 
     done = run_command(home, "import", str(old))
     assert (done.returncode, "left out: 3" in done.stdout) == (0, True), done.stderr
-    assert [*map(json.loads, run_command(home, "export").stdout.splitlines())] == records[:3]
+    exported = run_command(home, "export").stdout.encode()
+    assert [*map(json.loads, exported.splitlines())] == records[:3]
     run_command(home, "allow-publishing", SURE)
     assert "up to message 5" in run_command(home, "post", "a fork").stderr
 

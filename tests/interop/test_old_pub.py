@@ -28,7 +28,7 @@ def contact(feed: str, **fields: object) -> dict[str, object]:
 
 
 def contents(pub: LichenRoom) -> list[Any]:
-    lines = run_command(pub.home, "export").stdout.splitlines()
+    lines = run_command(pub.home, "export").stdout.split("\n")[:-1]
     values = (json.loads(split_line(line)[1]) for line in lines)
     return [value["content"] for value in values if value["author"] == pub.feed]
 

@@ -84,7 +84,7 @@ class Ended(msgspec.Struct):
 
     @property
     def lines(self) -> list[Any]:
-        return [msgspec.json.decode(line) for line in self.out.splitlines()]
+        return [msgspec.json.decode(line) for line in self.out.encode().splitlines()]
 
     @property
     def fault(self) -> Any:

@@ -113,8 +113,8 @@ class Results:
 
     def _read(self) -> None:
         text = self._path.read_text(encoding="utf-8", errors="replace")
-        whole, _newline, torn = text.rpartition("\n")
-        for number, line in enumerate(whole.splitlines(), 1):
+        *whole, torn = text.split("\n")
+        for number, line in enumerate(whole, 1):
             try:
                 run = msgspec.json.decode(line, type=Run)
             except msgspec.DecodeError as error:
@@ -123,7 +123,7 @@ class Results:
                 ) from error
             self.runs[run.key] = run
         if torn:
-            self._write(whole.splitlines())
+            self._write(whole)
 
 
 def sweep(

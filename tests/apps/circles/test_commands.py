@@ -260,7 +260,7 @@ def test_an_empty_place_does_not_mean_public(ana: Person) -> None:
 def test_hostile_text_is_inert(ana: Person) -> None:
     def publish(**content: object) -> str:
         ana("publish", stdin=json.dumps(content))
-        return str(json.loads(ana("export").splitlines()[-1])["key"])
+        return str(json.loads(ana("export").encode().splitlines()[-1])["key"])
 
     circle = publish(type="circle", name=HOSTILE)
     details = {"type": "signUp", "choices": [HOSTILE], "needed": [1]}

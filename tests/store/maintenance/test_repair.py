@@ -32,9 +32,7 @@ def spoil(peer: Peer, author: Any, sequence: int) -> None:
 
 
 def aside_of(path: str) -> list[dict[str, Any]]:
-    return [
-        json.loads(line) for line in Path(path, "messages.jsonl").read_text("utf-8").splitlines()
-    ]
+    return [json.loads(line) for line in Path(path, "messages.jsonl").read_bytes().splitlines()]
 
 
 def test_damaged_feed_is_cut_and_given_again(peer: Peer) -> None:
