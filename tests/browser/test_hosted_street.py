@@ -26,7 +26,7 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 from hosted_street import BLOCKS, HostedStreet, audit, block_with, launch, sees
 from webkit import WebKit, open_webkit
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "pebble")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("root", "pebble")]
 
 STREET = "Mill Lane"
 PARTY = "Street party"
@@ -73,6 +73,7 @@ def test_with_a_domain_in_webkit(tmp_path: Path, stack: ExitStack) -> None:
         end_hosting(street, phone)
 
 
+@pytest.mark.vital
 def test_every_block_of_the_guide_is_followed() -> None:
     commands = re.findall(r'follow_guide\("(.*?)"', Path(__file__).read_text("utf-8"))
     assert {block_with(command.replace("\\n", "\n")) for command in commands} == set(BLOCKS)

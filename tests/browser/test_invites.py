@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 NOTE = "<script>alert(1)</script> {name} see you"
@@ -117,6 +117,7 @@ def test_a_room_joined_on_welcome_is_confirmed_and_shown(
         expect(page.get_by_text("You are on your own")).to_have_count(0)
 
 
+@pytest.mark.vital
 def test_a_link_leads_into_a_private_circle(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -10,7 +10,7 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 PROBE = """async () => {

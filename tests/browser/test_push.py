@@ -16,7 +16,7 @@ from lichen.node.runtime.devices import Devices
 from lichen.sdk.web import segment_of
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 SHOWN = "async () => (await registration.getNotifications()).map(({ title }) => title)"
@@ -88,6 +88,7 @@ def test_the_page_says_why_it_cannot_notify(
         expect(page.locator("#push").get_by_role("button")).to_have_count(0)
 
 
+@pytest.mark.vital
 def test_a_page_of_the_previous_user_sends_nothing(
     browser: Browser, served: tuple[WebPeer, str]
 ) -> None:

@@ -14,7 +14,7 @@ from lichen.node.attachments.scaler import PICTURE_PIXELS_MAX
 from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, Window
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 PADDING_BYTES = 600_000
@@ -75,6 +75,7 @@ def chosen(name: str, data: bytes) -> FilePayload:
     return FilePayload(name=name, mimeType="application/octet-stream", buffer=data)
 
 
+@pytest.mark.vital
 def test_only_ordinary_photos_are_shrunk_and_only_by_a_sound_browser(window: Window) -> None:
     page = window.page
     window.go("/write")

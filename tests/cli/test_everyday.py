@@ -15,7 +15,7 @@ from lichen.cli.output import Output
 from lichen.cli.tree import whole_tree
 from lichen.feed.identity import generate_identity
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 ANNA, BERT = (generate_identity(bytes([n]) * 32).id for n in (1, 2))
@@ -110,6 +110,7 @@ def test_a_public_reply_names_its_thread_and_what_it_answers(run: Any) -> None:
     assert run(f"show {first}").out == run(f"thread {root}").out
 
 
+@pytest.mark.vital
 @pytest.mark.parametrize(
     ("before", "readers"),
     [
@@ -139,6 +140,7 @@ def test_replies_and_likes_keep_their_readers(run: Any, before: str, readers: st
     }
 
 
+@pytest.mark.vital
 def test_a_reply_to_an_account_goes_to_its_people(run: Any) -> None:
     key = key_of(run, f"market account create 10h {BERT}")
     assert set(content_of(run, f"reply {key} Fine")["recps"]) == {BERT, key_of(run, "whoami")}
@@ -165,6 +167,7 @@ def test_a_first_name_in_a_text_is_not_guessed(run: Any) -> None:
     assert BERT in content_of(run, "post 'Hi @Bert Miller'")["text"]
 
 
+@pytest.mark.vital
 def test_a_missing_message_may_be_private(run: Any) -> None:
     run(f"reply {MISSING} Hi", Exit.NOT_FOUND)
     run(f"like {MISSING}", Exit.NOT_FOUND)
@@ -242,12 +245,14 @@ def test_only_a_terminal_completes_a_group_name(run: Any, monkeypatch: pytest.Mo
     assert "To everyone in Family" in run("group write fam Hi").err
 
 
+@pytest.mark.vital
 def test_continuing_a_private_circle_mentions_the_new_group(run: Any) -> None:
     assert "until you invite" not in run("circle create Mill --private").err
     assert "until you invite" not in run("circle create Road --continues mill --group Mill").err
     assert "until you invite" in run("circle create Lane --continues mill").err
 
 
+@pytest.mark.vital
 def test_private_shows_content_warnings(run: Any) -> None:
     run("post Legs --to me --warning Spiders")
     assert "Content warning: Spiders\n    Legs" in run("private me").out

@@ -24,7 +24,12 @@ from lichen.features.recovery.backups import Backups
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.words.words import DAY_S
 
-pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.rotating,
+    pytest.mark.anyio,
+    pytest.mark.unix("Windows cannot host"),
+]
 
 
 @pytest.fixture
@@ -117,11 +122,13 @@ async def test_seats_that_are_full_of_requests(street: Street) -> None:
     assert not await reported(street, "no room")
 
 
+@pytest.mark.vital
 async def test_the_list_of_members_marks_a_stolen_key(street: Street) -> None:
     (await street.join("Bea")).member.change(is_stolen=True)
     assert [member.is_stolen for member in await street.ask(api.ListMembers())] == [True]
 
 
+@pytest.mark.vital
 @pytest.mark.usefixtures("networks")
 @pytest.mark.parametrize(
     ("is_on_wifi", "words", "remedy"),
@@ -138,6 +145,7 @@ async def test_a_restore_without_address_or_certificate(
         assert await reported(street, words, remedy) == EVERYWHERE
 
 
+@pytest.mark.vital
 async def test_a_restore_without_the_proxy(open_peer: Any, until: Any, stick: Path) -> None:
     with reserve_port() as port:
         async with open_street(open_peer, until, stick.parent) as old:
@@ -155,6 +163,7 @@ async def test_a_restore_without_the_proxy(open_peer: Any, until: Any, stick: Pa
             assert not await reported(street, "Nobody has reached")
 
 
+@pytest.mark.vital
 async def test_a_restore_without_the_members(open_peer: Any, until: Any, stick: Path) -> None:
     async with open_street(open_peer, until, stick.parent) as old:
         await back_up(old, stick)
@@ -170,6 +179,7 @@ async def test_a_restore_without_the_members(open_peer: Any, until: Any, stick: 
         assert not await reported(street, "were not restored")
 
 
+@pytest.mark.vital
 async def test_a_restored_host_can_give_up(open_peer: Any, until: Any, stick: Path) -> None:
     async with open_street(open_peer, until, stick.parent) as old:
         await back_up(old, stick)
@@ -200,6 +210,7 @@ async def test_a_full_host_gives_the_true_reasons(street: Street) -> None:
     await street.until(lambda: late.member.record.state == "active")
 
 
+@pytest.mark.vital
 async def test_a_restored_host_shows_its_present_address_and_its_question_once(
     open_peer: Any, until: Any, stick: Path, networks: list[LocalNetwork]
 ) -> None:
