@@ -55,7 +55,9 @@ from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
 from lichen.web.data.twins import ask_for_token, bearer_of, error_response, json_response
 from lichen.words import N_
 
-PUBLIC_METHODS = frozenset({"whoami", "get", "createLogStream", "createUserStream"})
+PUBLIC_METHODS = frozenset(
+    {"whoami", "get", "createLogStream", "createUserStream", "lichen.createLogStream"}
+)
 """The methods that the scope ``read`` allows.
 
 They return messages as they were signed, unless one of ``DECRYPTING_OPTIONS`` is given.
