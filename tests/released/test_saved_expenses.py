@@ -54,6 +54,25 @@ def test_the_signed_bills_give_the_balances_and_go_on(release: Release, machine:
         assert balances(ids, anna, "EUR") == [13, -13, 0]
 
 
+def test_a_bills_post_asks_nobody_to_update(release: Release, machine: Machine) -> None:
+    """0.6.0 wrote such a request into each post, for members who could not see expenses."""
+    ids = release.ids
+    with machine.peer("anna") as anna:
+        group = anna.call("circles.get", ids["trip"])["group"]
+        anna.call(
+            "market.expenses.create", {"circle": ids["trip"], "amount": "9 EUR", "note": "Tea"}
+        )
+        threads = anna.call("groups.threads", {"group": group})
+        texts = [post["text"] for thread in threads for post in thread["messages"]]
+        assert "New in Expenses: Tea" in texts
+        assert any("Cabin. Update Lichen" in text for text in texts)
+        anna.sign_in()
+        for path in (f"/groups/{segment_of(ids['trip_root'])}", "/search?q=Cabin"):
+            page = anna.http.get(path).text
+            assert "Cabin" in page
+            assert "Update Lichen" not in page
+
+
 @pytest.mark.needs("chromium")
 def test_a_browser_sends_its_saved_outbox_once(release: Release, machine: Machine) -> None:
     """The release has published the first item, Fuel, but the browser did not get the answer.

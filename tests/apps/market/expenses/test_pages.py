@@ -88,10 +88,8 @@ def test_a_bill_is_one_form_and_shows_wherever_people_look(street: Friends, trip
     assert "You owe Ana 30.00 EUR" in text_of(bea.get(expenses_path(trip)))
     chat = bea.get(re.findall(r'href="(/groups/[\w-]+)', circle_page.text)[0])
     assert f"{HOSTILE} Ana paid 90.00 EUR 30.00 EUR your share" in text_of(chat)
-    for path in ("/", "/private", "/search?q=onerror", "/search?q=Update", "/activity"):
-        page = bea.get(path)
-        assert "Update Lichen" not in text_of(page), path
-        assert "<img src=x" not in page.text, path
+    for path in ("/", "/private", "/search?q=onerror", "/activity"):
+        assert "<img src=x" not in bea.get(path).text, path
 
 
 def test_one_form_can_send_several_bills(street: Friends, trip: str) -> None:

@@ -2,10 +2,8 @@
 
 ``N_`` returns a ``Phrase``, which is translated only when it is shown or posted.
 
-A new bill is followed by a post in the circle's chat, with the bill as its *card*. Lichen draws the
-card, and versions up to 0.5.0, which know no expenses, show the post's text. The *account* that
-these texts mention is the circle's separate mutual credit account, in which Lichen 0.5.0 splits its
-bills.
+A new bill is followed by a post in the circle's chat, with the bill as its *card*. Pages draw the
+card, and other places show a line of text.
 """
 
 from collections.abc import Iterable, Mapping
@@ -47,15 +45,11 @@ def money(value: Decimal, unit: str) -> Phrase:
 
 
 def announcement(note: str) -> Phrase:
-    """Return the text of a bill's post, which only a version of Lichen without expenses shows.
+    """Return the text of a bill's post.
 
     It has no amount, which an edit would make wrong. A post is Markdown, so the note is escaped.
     """
-    return N_(
-        "New in Expenses: {note}. Update Lichen to see it. Your share counts only from then on, "
-        "and is not part of the circle's account.",
-        note=escape_label(note) or UNNAMED,
-    )
+    return N_("New in Expenses: {note}", note=escape_label(note) or UNNAMED)
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
@@ -69,7 +63,7 @@ def caption(content: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) ->
 
     ``content`` is that of the bill's message. ``app.py`` registers this function and ``title_of``.
     """
-    return N_("New in Expenses: {note}", note=escape_label(title_of(content)) or UNNAMED)
+    return announcement(title_of(content))
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
