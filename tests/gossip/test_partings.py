@@ -9,10 +9,12 @@ from lichen.gossip.effects import Dial
 from lichen.gossip.limits import PARTING_S
 
 
+@pytest.mark.parametrize("was_asked_for", [True, False])
 @pytest.mark.parametrize("is_still_fellow", [True, False])
 def test_only_a_fellow_is_dialled_again_after_hanging_up(
-    make_probe: Any, is_still_fellow: bool
+    make_probe: Any, is_still_fellow: bool, was_asked_for: bool
 ) -> None:
+    """A newcomer's first connection with the steward may be the one that the request asked for."""
     probe = make_probe(follows=0)
     peer = probe.ids[1]
     address = f"net:192.168.1.1:8008~shs:{peer[1:45]}"
@@ -20,6 +22,8 @@ def test_only_a_fellow_is_dialled_again_after_hanging_up(
     probe.dispatch(events.SitesChanged({}, frozenset(), frozenset([peer])))
     probe.dispatch(events.PartnersChanged("circles", (peer,)))
     probe.dispatch(events.FellowHeard(address, peer, 10 * PARTING_S))
+    if was_asked_for:
+        probe.dispatch(events.AddressAdded(events.Address(address, peer, False, events.FROM_LAN)))
     probe.dispatch(events.Connected(connection, peer, True, address, {}))
     if not is_still_fellow:
         probe.dispatch(events.SitesChanged({}, frozenset(), frozenset()))

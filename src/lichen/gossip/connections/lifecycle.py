@@ -214,6 +214,15 @@ class Lifecycle:
             return False
         return peer not in self._state.ebt.confidants
 
+    def _has_outdated_answer(self, peer: FeedId, now: float) -> bool:
+        """Return whether a peer is listed as nearby for a beep of a circle that is not shared now.
+
+        Its connection need not be unasked: a request to join dials the steward.
+        """
+        state = self._state
+        is_fellow = peer in state.replication.fellows or peer in state.own_feed.circle_computers
+        return not is_fellow and self.nearby.staging.is_proved(peer, now)
+
     def _open_in_process(self, session: Session, now: float) -> None:
         if (old := self._by_peer.get(session.peer)) is not None:
             self.close(old, SAME_HOST, now)
@@ -272,7 +281,7 @@ class Lifecycle:
         del state.sessions[session.connection]
         del self._by_peer[session.peer]
         # Also if the other side has closed. A new dial would get in as a stranger's, and stay.
-        if self._has_parted(session):
+        if self._has_parted(session) or self._has_outdated_answer(session.peer, now):
             self.nearby.unstage(session.peer)
         if reason != "replaced" and not session.is_in_process:
             self._neighbours.lost(session, reason, now)  # first: it reads the notes
