@@ -269,7 +269,7 @@ def test_a_internal_error_reveals_nothing(visit: Visit, monkeypatch: pytest.Monk
             raise ZeroDivisionError(SECRET_TEXT)
 
         monkeypatch.setattr("lichen.web.access.Access.use_link", fail)
-        monkeypatch.setattr("lichen.web.live.Live.questions", fail)
+        monkeypatch.setattr("lichen.web.live.Live.events", fail)
         own = await site.get("/live")
         assert own.status_code == 500
         assert "bug in Lichen" in own.text

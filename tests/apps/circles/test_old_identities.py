@@ -45,7 +45,7 @@ def test_profiles_give_the_stewards_word_but_not_to_scripts(street: Street) -> N
             assert "is the new identity of Bea" in text
             assert "this is somebody else" not in text
     for_scripts = street.ana.get(f"/people/{segment_of(street.old.id)}.json").text
-    assert '"replaced":null' in for_scripts.replace(" ", "")
+    assert '"replaced"' not in for_scripts
 
 
 def test_search_marks_the_old_identity(street: Street) -> None:

@@ -57,7 +57,6 @@ def test_our_edit_and_its_copy_count_as_one(visit: Any) -> None:
             "revisionRoot": key,
             "branch": key,
             "text": "plum1",
-            "contentWarning": "food",
         }
         versions = await streamed(site, "social.history", key)
         assert [version["key"] for version in versions] == [*keys[::-1], key]

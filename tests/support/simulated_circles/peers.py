@@ -357,7 +357,7 @@ class MemoryPeer:
         return [
             SimpleNamespace(
                 key=statement.key,
-                feed=feed,
+                author=feed,
                 sequence=statement.sequence,
                 received_no=0,
                 received_ms=self.received_ms[statement.key],
