@@ -21,7 +21,7 @@ from networks import INTERFACE, Machine, ip, network
 from own_screen import Screen, form_circle, join
 from peers import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("root", "whole-chromium")]
+pytestmark = [pytest.mark.slow, pytest.mark.rotating, pytest.mark.needs("root", "whole-chromium")]
 
 NEWS_AFTER = """(name) => addEventListener(name, () => setTimeout(() => {
   document.querySelector("[data-waiting]").dispatchEvent(new CustomEvent("answer"));

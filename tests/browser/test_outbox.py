@@ -15,7 +15,7 @@ from village import Person
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 MESSAGES = "**/*?part=1"
@@ -68,6 +68,7 @@ def attach_photo(page: Page, name: str = "hedge.jpg") -> None:
     )
 
 
+@pytest.mark.vital
 def test_a_photo_outlives_its_page_and_leaves_no_draft(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -147,6 +148,7 @@ def close_while_storing(page: Page, text: str) -> list[list[str]]:
     return left
 
 
+@pytest.mark.vital
 def test_a_message_outlives_a_page_that_closes_while_it_is_stored(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -184,6 +186,7 @@ def test_a_message_outlives_a_page_that_closes_while_it_is_stored(
     expect(page.locator("[data-outbox] > *")).to_have_count(0)
 
 
+@pytest.mark.vital
 def test_chosen_photos_are_kept_and_none_is_left_out_unasked(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -416,6 +419,7 @@ def test_what_the_peer_puts_off_is_in_doubt_only_once_an_answer_is_lost(
     expect(bubble).to_contain_text("may have arrived")
 
 
+@pytest.mark.vital
 def test_signing_out_asks_and_an_old_message_needs_a_tap(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -441,6 +445,7 @@ def test_signing_out_asks_and_an_old_message_needs_a_tap(
     expect(page.get_by_role("article")).to_contain_text("See you soon")
 
 
+@pytest.mark.vital
 def test_a_location_is_sent_only_by_a_button_that_names_it(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:
@@ -473,6 +478,7 @@ def test_a_location_is_sent_only_by_a_button_that_names_it(
     assert not window.faults
 
 
+@pytest.mark.vital
 def test_sending_again_does_not_agree_to_a_public_message(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:

@@ -24,7 +24,7 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
 from networks import Machine, network
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.rotating]
 
 
 PUBLIC_NAME = "anna.example.org"
@@ -111,6 +111,7 @@ def chat_post_and_be_revoked(phone: Page, origin: str, anna: WebPeer, cleo: WebP
     expect(phone.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
 
 
+@pytest.mark.vital
 @pytest.mark.needs("root", "whole-chromium")
 def test_with_lichens_own_certificate(
     machines: list[Machine], browser: Browser, friends: Friends, tmp_path: Path

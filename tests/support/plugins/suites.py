@@ -71,11 +71,18 @@ def is_in_suite(item: pytest.Function, suite: str) -> bool:
     return is_quick(item) if suite == "quick" else not is_quick(item) or is_varied(item)
 
 
+def is_rotating(item: pytest.Function) -> bool:
+    """Return whether a test takes turns. So does a property that the first suite has run."""
+    if is_quick(item):
+        return hasattr(item.obj, "is_hypothesis_test")
+    return bool(item.get_closest_marker("rotating")) and not item.get_closest_marker("vital")
+
+
 def resting(items: list[pytest.Function]) -> set[pytest.Function]:
     """Return the rotating tests that this slice leaves out. Each file keeps at least one."""
     by_file = defaultdict(list)
     for item in sorted(items, key=lambda item: item.nodeid):
-        if item.get_closest_marker("rotating") and not item.get_closest_marker("vital"):
+        if is_rotating(item):
             by_file[item.path].append(item)
     left_out = set()
     for path, tests in by_file.items():
