@@ -69,6 +69,14 @@ def is_locked(directory: Path, file: str = LOCK_FILE) -> bool:
     return False
 
 
+def holder_of(directory: Path) -> int | None:
+    """Return the id of the process that holds a data folder; None if it is free or names none."""
+    if not is_locked(directory):
+        return None
+    with (directory / LOCK_FILE).open("rb") as opened:
+        return _holder(opened.fileno())
+
+
 def _holder(descriptor: int) -> int | None:
     text = os.read(descriptor, 32).strip()
     return int(text) if text.isdigit() else None

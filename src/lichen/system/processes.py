@@ -1,4 +1,4 @@
-"""Child processes with limits on memory and time, and the limit on open files.
+"""Processes: children with limits on memory and time, whether one lives, and open files.
 
 Linux enforces ``ulimit``, and Windows the limits of a job object. macOS ignores the limit on
 memory, so there the use of memory is polled.
@@ -144,6 +144,16 @@ else:
         if POLLS_MEMORY:
             asyncio.get_running_loop().call_later(POLL_S, group._poll_memory, memory_bytes)
         return group
+
+
+def is_alive(pid: int) -> bool:
+    """Return whether a process exists and has not ended."""
+    import psutil  # noqa: PLC0415 (slow, and rarely needed)
+
+    try:
+        return bool(psutil.Process(pid).status() != psutil.STATUS_ZOMBIE)
+    except psutil.Error:
+        return False
 
 
 def kill_child(process: subprocess.Popen[bytes]) -> None:

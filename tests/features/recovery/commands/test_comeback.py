@@ -1,6 +1,7 @@
 """``identity import`` with words and backups, and ``identity status``."""
 
 import shutil
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock
@@ -14,7 +15,10 @@ from lichen.features.recovery.api.comeback import Unheard
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
+from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
+from lichen.system import processes
+from lichen.system.processes import is_alive
 
 pytestmark = pytest.mark.slow
 
@@ -96,6 +100,31 @@ def test_a_running_peer_restarts_with_the_backup(at_home: Any, stick: Path, tmp_
     finally:
         peer.end()
     assert encode_secret_file(ME).split('"private": "')[1][:40] not in peer.err.read_text()
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_an_import_waits_for_a_closed_peer_until_it_reopens_or_dies(
+    at_home: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_killed: bool
+) -> None:
+    home = tmp_path / "home"
+    peer = Process(home, "--no-web")
+    with ExitStack() as cleanup, ExitStack() as pause:
+        cleanup.callback(peer.end)
+        peer.wait_started()
+        # With this lock held, the peer closes the folder and does not reopen it.
+        pause.enter_context(DirectoryLock(home, REPAIR_LOCK_FILE))
+
+        def end_pause_once_closed(pid: int) -> bool:
+            if is_killed:
+                peer.end()
+            pause.close()
+            return is_alive(pid)
+
+        monkeypatch.setattr(processes, "is_alive", end_pause_once_closed)
+        ended = at_home("identity", "import", "--yes", stdin=WORDS)
+        assert (ended.code, "lichen start" in ended.err) == (Exit.DONE, is_killed)
+        (status,) = at_home("status", "--json").lines
+        assert (status["id"], status["isRunning"]) == (ME.id, not is_killed)
 
 
 def test_the_status_names_the_computers_that_have_not_answered(

@@ -32,7 +32,7 @@ from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
-from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.handover import IdentityChange
 from lichen.features.recovery.commands.newest import newest_message_lines, unheard_lines
 from lichen.features.recovery.commands.restore_command import warn_after_restore
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
@@ -218,12 +218,13 @@ async def take_identity(
         has_words=arrival.has_words,
         replaces_guarded=replaces_guarded,
     )
+    change = IdentityChange(session)
     async with session.client() as client:
         restored = await show_progress(session.out, request.stream(client))
     # There is no result without a backup.
     if restored is not None:
         warn_after_restore(session.out, restored)
-    await wait_for_identity(session, identity.id)
+    await change.wait_for(identity.id)
 
 
 def _is_empty(session: Session) -> bool:
@@ -239,11 +240,10 @@ def _is_empty(session: Session) -> bool:
 
 
 async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
-    """Wait until the data folder has an imported identity, and print the next steps.
+    """Print the identity that ``take_identity`` has imported, and the next steps.
 
     ``is_exposed`` goes into the JSON result: other users can read the file that the key came from.
     """
-    await wait_for_identity(session, feed)
     status = await session.ask(status_api.GetStatus())
     secret = session.home.secret
     out = session.out

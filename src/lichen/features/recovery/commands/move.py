@@ -32,7 +32,7 @@ from lichen.cli.words import WORDS, _
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api import move as api
 from lichen.features.recovery.commands import move_circles
-from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.handover import IdentityChange
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
@@ -162,10 +162,11 @@ async def move_command(
         repositories=chosen_ids,
         private=True,
     )
+    change = IdentityChange(session)
     result = await session.ask(move)
     # The peer answers before it restarts with the new key. With ``--from``, it has that key
     # already.
-    await wait_for_identity(session, result.new)
+    await change.wait_for(result.new)
     _show_result(out, result, names)
     return Exit.DONE
 

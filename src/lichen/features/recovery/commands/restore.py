@@ -25,7 +25,7 @@ from lichen.features.recovery.api.handover import ImportIdentity
 from lichen.features.recovery.backup_access import refuse_unreadable
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.commands.choice import choose_backup, choose_plain_backup
-from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.handover import IdentityChange
 from lichen.features.recovery.commands.words import ask_identity
 from lichen.features.recovery.handover import unused_secret_name
 from lichen.features.recovery.unused_folder import KeylessRestore, refuse_server, unused_identity
@@ -140,8 +140,9 @@ async def _replace_identity(session: Session, backup: Path, identity: Identity) 
     """Have the peer restore a backup, and restart as its identity in place of the unused one."""
     # The unused identity is replaced even if it is guarded: still waiting for its own messages.
     request = ImportIdentity(encode_secret_file(identity), str(backup), replaces_guarded=True)
+    change = IdentityChange(session)
     async with session.client() as client:
         restored = await watch_progress(session.out, request.stream(client))
     # The request has only staged the change, which happens when the folder is next opened.
-    await wait_for_identity(session, identity.id)
+    await change.wait_for(identity.id)
     return restored

@@ -60,6 +60,7 @@ async def stop_peer(session: Session) -> bool:
     """Stop the peer and wait for its end; return whether one was running. Raises ApiError."""
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.lock import is_locked  # noqa: PLC0415
+    from lichen.system.processes import is_alive  # noqa: PLC0415
 
     try:
         async with asyncio.timeout(STOP_S_MAX):
@@ -68,7 +69,7 @@ async def stop_peer(session: Session) -> bool:
                     return False
                 with explaining_silence(session.out):
                     pid = await _ask(peer, is_pub=session.home.server_kind == "pub")
-            while _is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
+            while is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)
     except TimeoutError:
         message = _("The peer has not stopped within {seconds} seconds.").format(seconds=STOP_S_MAX)
@@ -95,12 +96,3 @@ async def _ask(peer: "Client", *, is_pub: bool) -> int:
             if is_pub
             else _("Press Ctrl-C in its terminal, or restart the computer."),
         ) from error
-
-
-def _is_alive(pid: int) -> bool:
-    import psutil  # noqa: PLC0415 (slow, and not for --help)
-
-    try:
-        return bool(psutil.Process(pid).status() != psutil.STATUS_ZOMBIE)
-    except psutil.Error:
-        return False
