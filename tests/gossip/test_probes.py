@@ -95,6 +95,24 @@ def test_asking_for_a_connected_peer_waits_for_a_probe(make_probe: Any) -> None:
     assert not probe.node.is_reached(probe.ids[5])
 
 
+@pytest.mark.parametrize("has_answered", [True, False])
+def test_a_request_for_a_connected_peer_ends_with_its_answer(
+    make_probe: Any, has_answered: bool
+) -> None:
+    """A newcomer asks for the steward again, who hangs up much later, after a removal."""
+    probe = make_probe(follows=0)
+    unsaved = events.AddressAdded(Address("lab:5", lab_feed_id(5), autoconnect=False))
+    probe.dispatch(unsaved)
+    connection = probe.connect(5)
+    probe.dispatch(unsaved)
+    if has_answered:
+        probe.answer_probe(connection)
+
+    emitted = [*probe.dispatch(events.Disconnected(connection, "closed-by-peer")), *probe.wait(10)]
+    dialled = [dial.address for dial in probe.of(effects.Dial, emitted)]
+    assert dialled == ([] if has_answered else ["lab:5"])
+
+
 def test_being_offline_is_no_failure_of_a_peer(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(events.AddressAdded(address(5)))

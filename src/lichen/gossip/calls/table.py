@@ -89,7 +89,7 @@ class Calls:
         self.pings = Pings(state)
         self.blobs = BlobCalls(state)
         self.downloads = BlobDownloads(state)
-        self.whoami = Whoami(state)
+        self.whoami = Whoami(state, schedule)
         self.rooms = RoomCalls(state, schedule, self.whoami)
         self.addresses = AddressCalls(state, schedule)
         self.introduced = Introduced(state, schedule, self.whoami)

@@ -7,6 +7,7 @@ ping at all. Most peers refuse whoami, but a refusal is an answer too.
 import orjson
 
 from lichen.gossip.calls.part import CallPart, Method
+from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import Reached
 from lichen.gossip.limits import PATIENCE_S, TEST_S_MAX
@@ -19,10 +20,11 @@ _WHOAMI = ("whoami",)
 class Whoami(CallPart):
     """Answers whoami, and probes peers with it."""
 
-    __slots__ = ("_listener",)
+    __slots__ = ("_listener", "_schedule")
 
-    def __init__(self, state: CoreState) -> None:
+    def __init__(self, state: CoreState, schedule: Schedule) -> None:
         super().__init__(state)
+        self._schedule = schedule
         self._listener = Listener(answer=self._pass, end=self._pass, expects_error=True)
         self.methods = {_WHOAMI: Method(CallKind.ASYNC, self._serve, is_sync=True)}
 
@@ -54,4 +56,5 @@ class Whoami(CallPart):
         session.test_call = 0
         session.is_silent = False
         self._state.timers.cancel("test", session.connection)
+        self._schedule.answered(session.peer)
         self._state.out.append(Reached(session.peer))

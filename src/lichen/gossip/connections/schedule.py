@@ -452,6 +452,11 @@ class Schedule:
         for entry in self.of(peer):
             entry.is_asked = entry.is_dialling = False
 
+    def answered(self, peer: FeedId) -> None:
+        """Record that a connected peer has answered a probe, which meets a request for it."""
+        for entry in self.of(peer):
+            entry.is_asked = False
+
     def disconnected(self, lost: Lost, now: float) -> None:
         """Schedule a redial: soon if the connection was useful, otherwise with backoff."""
         was_good = lost.brought or lost.is_missed or lost.lasted_s >= limits.LASTING_S
