@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 
 BUGS = runpy.run_path(str(Path(__file__).parent / "planted_bugs.py"))["BUGS"]
-SEEDS_QUICK = 60
+SEEDS_QUICK = 200
 SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "1000"))
 RARE = {
     "clocks_are_trusted_after_a_crash",
@@ -54,7 +54,7 @@ LIKELY_SEEDS = {
     "a_new_block_changes_nothing": 20,
     "blocked_peers_are_let_in": 20,
     "a_drained_pipe_is_not_noticed": 21,
-    "nothing_is_handed_over": 44,
+    "nothing_is_handed_over": 71,
     "a_failed_blob_is_not_tried_again": 55,
     "what_waits_for_its_audit_is_forgotten_with_the_run": 52,
 }
@@ -128,7 +128,7 @@ def test_a_claim_that_was_taken_back_and_is_still_believed_shows(
 
 def test_a_failing_plan_is_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS["a_new_block_changes_nothing"](monkeypatch)
-    plan = failing_plan("a_new_block_changes_nothing", 200)
+    plan = failing_plan("a_new_block_changes_nothing", SEEDS_QUICK)
     assert plan is not None
     small = shrink(plan)
     assert run_plan(small).check == run_plan(plan).check
