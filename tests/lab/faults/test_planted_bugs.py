@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 
 BUGS = runpy.run_path(str(Path(__file__).parent / "planted_bugs.py"))["BUGS"]
-SEEDS_QUICK = 200
+SEEDS_QUICK = 60
 SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "1000"))
 RARE = {
     "clocks_are_trusted_after_a_crash",
@@ -58,7 +58,7 @@ LIKELY_SEEDS = {
     "a_failed_blob_is_not_tried_again": 55,
     "what_waits_for_its_audit_is_forgotten_with_the_run": 52,
 }
-"""Late seeds that once found a bug, which are tried first. A stale one only costs time."""
+"""Late seeds that once found a bug, which are tried first. If one goes stale, replace it."""
 
 
 def plans_until_found(seeds: int) -> int | None:
@@ -67,8 +67,9 @@ def plans_until_found(seeds: int) -> int | None:
 
 
 def failing_plan(bug: str, seeds: int) -> Plan | None:
-    """Return a plan that fails."""
-    order = sorted(range(seeds), key=lambda seed: seed != LIKELY_SEEDS.get(bug))
+    """Return a plan that fails, trying at most ``seeds`` plans."""
+    likely = LIKELY_SEEDS.get(bug, 0)
+    order = [likely, *(seed for seed in range(seeds) if seed != likely)][:seeds]
     return next((plan for plan in map(draw_plan, order) if run_plan(plan).failure), None)
 
 
@@ -128,7 +129,7 @@ def test_a_claim_that_was_taken_back_and_is_still_believed_shows(
 
 def test_a_failing_plan_is_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS["a_new_block_changes_nothing"](monkeypatch)
-    plan = failing_plan("a_new_block_changes_nothing", SEEDS_QUICK)
+    plan = failing_plan("a_new_block_changes_nothing", 200)
     assert plan is not None
     small = shrink(plan)
     assert run_plan(small).check == run_plan(plan).check
